@@ -9,15 +9,15 @@ import io.grpc.stub.ServerCalls;
 import io.grpc.stub.StreamObserver;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.service.append.CursorUpdate;
-import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.Consistency;
+import io.walnut.node.service.key.GetOperations;
 import io.walnut.node.service.log.LogDescription;
 import io.walnut.node.service.log.LogOperations;
 import io.walnut.node.service.log.TopicName;
 import io.walnut.node.service.state.AppendReceipt;
 import io.walnut.node.service.state.CreatedLog;
-import io.walnut.node.service.topic.TopicRouter;
 import io.walnut.protocol.v1.AlterLogRequest;
 import io.walnut.protocol.v1.AlterLogResponse;
 import io.walnut.protocol.v1.AppendAllRequest;
@@ -155,7 +155,7 @@ final class LogService implements LogServiceGrpc.AsyncService, BindableService {
     @Override
     public void get(GetRequest request, StreamObserver<GetResponse> client) {
         errors.answer(client, () -> {
-            TopicRouter.Versioned newest = service.reads()
+            GetOperations.Versioned newest = service.gets()
                     .get(
                             CallContexts.current(),
                             new TopicName(request.getLog(), request.getPartitionsFirst(), Command.ANY_LOG),

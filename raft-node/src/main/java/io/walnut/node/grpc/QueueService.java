@@ -9,7 +9,7 @@ import io.grpc.ServerServiceDefinition;
 import io.grpc.stub.StreamObserver;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.service.NodeService;
-import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.queue.Delivery;
 import io.walnut.node.service.queue.JobOperations;

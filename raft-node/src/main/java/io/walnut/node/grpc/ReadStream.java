@@ -6,6 +6,7 @@ import io.grpc.stub.StreamObserver;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.Consistency;
+import io.walnut.node.service.call.MinFreshness;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.read.ReadFilter;
 import io.walnut.node.service.read.ReadOperations;
@@ -103,8 +104,8 @@ final class ReadStream implements ReadSink {
         };
     }
 
-    static ReadSpec.MinFreshness freshness(Freshness freshness) {
-        return new ReadSpec.MinFreshness(freshness.getToken(), freshness.getMaxStalenessMs());
+    static MinFreshness freshness(Freshness freshness) {
+        return new MinFreshness(freshness.getToken(), freshness.getMaxStalenessMs());
     }
 
     private static ReadSpec.Scope scope(boolean wantsSuperseded) {

@@ -10,11 +10,11 @@ import io.walnut.node.rest.wire.RestResponse;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.key.GetOperations;
+import io.walnut.node.service.key.HistoryPage;
+import io.walnut.node.service.key.HistoryQuery;
 import io.walnut.node.service.log.OffsetSpec;
 import io.walnut.node.service.log.TopicPosition;
-import io.walnut.node.service.read.HistoryPage;
-import io.walnut.node.service.read.HistoryQuery;
-import io.walnut.node.service.topic.TopicRouter;
 import io.walnut.node.web.StoredRecords;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -50,7 +50,7 @@ record HistoryEndpoint(NodeService service) {
         try (JsonGenerator json = RecordWriter.generator(body)) {
             json.writeStartObject();
             json.writeArrayFieldStart("records");
-            for (TopicRouter.Found found : page.records()) {
+            for (GetOperations.Found found : page.records()) {
                 RecordWriter.write(
                         json,
                         found.log().equals(request.log()) ? null : found.log(),

@@ -13,16 +13,17 @@ import io.walnut.node.rest.wire.ProblemException;
 import io.walnut.node.rest.wire.RestResponse;
 import io.walnut.node.service.NodeService;
 import io.walnut.node.service.append.CursorUpdate;
-import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.append.TopicRouter;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.key.GetOperations;
 import io.walnut.node.service.log.LogOffset;
 import io.walnut.node.service.log.OffsetSpec;
 import io.walnut.node.service.log.TopicPosition;
 import io.walnut.node.service.state.AppendReceipt;
 import io.walnut.node.service.topic.TopicOperations;
-import io.walnut.node.service.topic.TopicRouter;
 import io.walnut.node.web.StoredRecords;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.command.Command;
@@ -168,9 +169,9 @@ record LogEndpoints(NodeService service, int maxBatchBytes) {
     private RestResponse getKey(CallContext call, RestRequest request)
             throws ServiceException, ProblemException, IOException {
         byte[] key = request.bytes("key");
-        TopicRouter.Versioned answer =
-                service.reads().get(call, request.topic(), ByteBuffer.wrap(key), request.consistency(), null);
-        TopicRouter.Found newest = answer.found().orElse(null);
+        GetOperations.Versioned answer =
+                service.gets().get(call, request.topic(), ByteBuffer.wrap(key), request.consistency(), null);
+        GetOperations.Found newest = answer.found().orElse(null);
         if (newest == null) {
             var absent = new ProblemException(
                     ProblemException.Kind.KEY_NOT_FOUND,

@@ -13,7 +13,7 @@ import io.walnut.node.rest.wire.ProblemException;
 import io.walnut.node.rest.wire.RestExchange;
 import io.walnut.node.rest.wire.RestResponse;
 import io.walnut.node.service.NodeService;
-import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.log.OffsetSpec;

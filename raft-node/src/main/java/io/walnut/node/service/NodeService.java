@@ -7,6 +7,7 @@ import io.walnut.node.service.append.AppendMeter;
 import io.walnut.node.service.append.AppendOperations;
 import io.walnut.node.service.append.ImportOperations;
 import io.walnut.node.service.append.RestoreOperations;
+import io.walnut.node.service.append.TopicRouter;
 import io.walnut.node.service.call.BoundedWait;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.CallRunner;
@@ -21,6 +22,8 @@ import io.walnut.node.service.cursor.CursorOperations;
 import io.walnut.node.service.cursor.LagOperations;
 import io.walnut.node.service.cursor.RedeliveryOperations;
 import io.walnut.node.service.cursor.WorkerFailures;
+import io.walnut.node.service.key.GetOperations;
+import io.walnut.node.service.key.HistoryOperations;
 import io.walnut.node.service.log.DeletedLogOperations;
 import io.walnut.node.service.log.LetterLogs;
 import io.walnut.node.service.log.LogCatalog;
@@ -34,13 +37,11 @@ import io.walnut.node.service.queue.DeadLetters;
 import io.walnut.node.service.queue.JobOperations;
 import io.walnut.node.service.queue.QueueOperations;
 import io.walnut.node.service.queue.RecordCopies;
-import io.walnut.node.service.read.HistoryOperations;
 import io.walnut.node.service.read.ReadOperations;
 import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.node.service.state.TailWaiters;
 import io.walnut.node.service.topic.TopicOperations;
-import io.walnut.node.service.topic.TopicRouter;
 import io.walnut.node.task.Environment;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongFunction;
@@ -56,6 +57,7 @@ public final class NodeService implements AutoCloseable {
     private final Environment environment;
     private final AppendOperations appends;
     private final ReadOperations reads;
+    private final GetOperations gets;
     private final HistoryOperations histories;
     private final LogOperations logs;
     private final LogCatalog catalog;
@@ -110,7 +112,8 @@ public final class NodeService implements AutoCloseable {
         metrics.load.useTopics(names::topicOrLog);
         this.appends = new AppendOperations(replica, leader, lookup, shares, wait, quotas, letterLogs, config, metrics);
         this.router = new TopicRouter(replica, lookup, wait, appends);
-        this.reads = new ReadOperations(replica, lookup, calls, quotas, tails, router, metrics);
+        this.reads = new ReadOperations(replica, lookup, calls, quotas, tails, metrics);
+        this.gets = new GetOperations(replica, lookup, appends.keys.versions, wait, calls, quotas, metrics);
         this.logs = new LogOperations(replica, leader, compaction, lookup, wait, calls, guard);
 
         this.topics = new TopicOperations(replica, leader, catalog, logs, lookup, calls, guard);
@@ -172,6 +175,10 @@ public final class NodeService implements AutoCloseable {
 
     public ReadOperations reads() {
         return reads;
+    }
+
+    public GetOperations gets() {
+        return gets;
     }
 
     public HistoryOperations histories() {

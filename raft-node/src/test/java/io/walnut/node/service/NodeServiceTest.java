@@ -16,9 +16,10 @@ import io.walnut.node.security.SecureCluster;
 import io.walnut.node.service.append.AppendOperations;
 import io.walnut.node.service.append.AppendSequence;
 import io.walnut.node.service.append.CursorUpdate;
-import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.Consistency;
+import io.walnut.node.service.call.MinFreshness;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.node.service.call.ServiceOperation;
@@ -409,8 +410,8 @@ public class NodeServiceTest {
         assertThat(service.logs().find(owner, LOG, Consistency.COMMITTED).name())
                 .isEqualTo(LOG);
         assertFails(Code.UNAVAILABLE, "no majority", () -> service.logs().find(owner, LOG, Consistency.LINEARIZABLE));
-        ReadSpec fresh = new ReadSpec(
-                LOG, Command.ANY_LOG, 0, Consistency.COMMITTED, new ReadSpec.MinFreshness(99, 0), null, true);
+        ReadSpec fresh =
+                new ReadSpec(LOG, Command.ANY_LOG, 0, Consistency.COMMITTED, new MinFreshness(99, 0), null, true);
         assertFails(
                 Code.UNAVAILABLE,
                 "has not reached token 99",

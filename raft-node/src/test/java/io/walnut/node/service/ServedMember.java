@@ -10,7 +10,7 @@ import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.RatisMember;
 import io.walnut.node.raft.transport.Peer;
 import io.walnut.node.security.Caller;
-import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.raft.GroupLeader;
 import io.walnut.node.service.raft.GroupReplica;

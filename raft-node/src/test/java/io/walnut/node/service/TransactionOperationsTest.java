@@ -12,7 +12,7 @@ import io.walnut.node.read.RecordHash;
 import io.walnut.node.retention.ProducerExpiry;
 import io.walnut.node.retention.RetentionScheduler;
 import io.walnut.node.service.append.CursorUpdate;
-import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.CallRunner;
 import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.ServiceException;

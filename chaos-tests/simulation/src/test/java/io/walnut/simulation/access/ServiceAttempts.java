@@ -8,7 +8,7 @@ import io.walnut.node.batch.RecordPage;
 import io.walnut.node.security.Acl.Operation;
 import io.walnut.node.security.StoredPassword;
 import io.walnut.node.service.append.CursorUpdate;
-import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceOperation;
@@ -463,7 +463,7 @@ record ServiceAttempts(Scene scene) {
                                 "gets a key of " + name,
                                 rights -> rights.on(Effect.READ, name),
                                 (service, call) ->
-                                        service.reads().get(call, TopicName.of(name), UTF_8.encode("ann"), NOW, null)),
+                                        service.gets().get(call, TopicName.of(name), UTF_8.encode("ann"), NOW, null)),
                         read(
                                 "finds the offsets of " + name,
                                 rights -> rights.on(Effect.READ, name),

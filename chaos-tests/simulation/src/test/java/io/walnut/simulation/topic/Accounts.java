@@ -3,12 +3,12 @@ package io.walnut.simulation.topic;
 import static io.walnut.node.simulation.BrokenRule.check;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.ServiceException.Code;
+import io.walnut.node.service.key.GetOperations;
 import io.walnut.node.service.log.OffsetSpec;
 import io.walnut.node.service.log.TopicName;
-import io.walnut.node.service.topic.TopicRouter;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.simulation.workload.Reply;
@@ -42,11 +42,11 @@ final class Accounts {
 
     void get(RandomGenerator random, SimulatedClient user, String name, String key) throws InterruptedException {
         var reading = new SeenKey.Reading(new ModelTopic(scene.group, name), key);
-        Reply<TopicRouter.Versioned> reply = Reply.callAt(
+        Reply<GetOperations.Versioned> reply = Reply.callAt(
                 user,
                 user.anyNode(random),
                 (node, call) -> node.service()
-                        .reads()
+                        .gets()
                         .get(call, TopicName.of(name), UTF_8.encode(key), Consistency.LINEARIZABLE, null));
         if (reply.ok()
                 && remember(reading.returned(

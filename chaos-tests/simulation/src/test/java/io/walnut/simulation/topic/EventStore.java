@@ -3,15 +3,15 @@ package io.walnut.simulation.topic;
 import static io.walnut.node.simulation.BrokenRule.check;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.ServiceException.Code;
+import io.walnut.node.service.key.HistoryPage;
+import io.walnut.node.service.key.HistoryQuery;
+import io.walnut.node.service.key.HistoryQuery.Start;
 import io.walnut.node.service.log.OffsetSpec;
 import io.walnut.node.service.log.TopicName;
 import io.walnut.node.service.log.WebHook;
-import io.walnut.node.service.read.HistoryPage;
-import io.walnut.node.service.read.HistoryQuery;
-import io.walnut.node.service.read.HistoryQuery.Start;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
@@ -157,7 +157,7 @@ public final class EventStore implements Activity {
                 user,
                 user.anyNode(random),
                 (node, call) -> node.service()
-                        .reads()
+                        .gets()
                         .get(call, TopicName.of(TOPIC), UTF_8.encode(key), Consistency.LINEARIZABLE, null)
                         .found()
                         .map(KeyMap.Found::of));

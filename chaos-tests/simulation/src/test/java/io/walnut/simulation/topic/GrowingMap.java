@@ -3,7 +3,7 @@ package io.walnut.simulation.topic;
 import static io.walnut.node.simulation.BrokenRule.check;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.node.service.log.OffsetSpec;
 import io.walnut.node.service.log.TopicName;

@@ -3,7 +3,7 @@ package io.walnut.simulation.topic;
 import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.service.call.ServiceException.Code;
-import io.walnut.node.service.topic.TopicRouter;
+import io.walnut.node.service.key.GetOperations;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
@@ -31,7 +31,7 @@ public final class KeyMap {
 
     /** The answer to a get. */
     public record Found(String log, long offset, WrittenRecord record) {
-        public static Found of(TopicRouter.Found found) {
+        public static Found of(GetOperations.Found found) {
             return new Found(
                     found.log(),
                     found.record().baseOffset(),

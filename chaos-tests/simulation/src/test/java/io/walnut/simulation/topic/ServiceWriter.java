@@ -2,7 +2,7 @@ package io.walnut.simulation.topic;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.log.TopicName;
 import io.walnut.simulation.model.Model;
@@ -50,7 +50,7 @@ record ServiceWriter(Model model, SimulatedClient client, String topic) implemen
                 client,
                 client.anyNode(random),
                 (node, call) -> node.service()
-                        .reads()
+                        .gets()
                         .get(call, TopicName.of(topic), UTF_8.encode(key), Consistency.LINEARIZABLE, null)
                         .found()
                         .map(KeyMap.Found::of));

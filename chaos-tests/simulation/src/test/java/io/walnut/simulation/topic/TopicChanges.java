@@ -1,6 +1,6 @@
 package io.walnut.simulation.topic;
 
-import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.node.service.log.OffsetSpec;

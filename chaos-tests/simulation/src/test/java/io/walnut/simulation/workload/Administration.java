@@ -5,7 +5,7 @@ import static io.walnut.node.simulation.BrokenRule.check;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.service.append.CursorUpdate;
 import io.walnut.node.service.append.ImportOperations;
-import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.node.service.log.LogCatalog;

@@ -4,7 +4,7 @@ import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.service.NodeService;
 import io.walnut.node.service.append.CursorUpdate;
-import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.node.service.log.TopicName;

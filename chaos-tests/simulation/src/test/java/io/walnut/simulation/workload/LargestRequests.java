@@ -6,7 +6,7 @@ import com.google.common.base.Strings;
 import com.google.common.hash.Hashing;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnknownFieldSet;
-import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.log.OffsetSpec;
 import io.walnut.node.service.queue.JobOperations;
 import io.walnut.node.service.queue.QueueOperations;

@@ -4,7 +4,7 @@ import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.service.append.CursorUpdate;
-import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.log.TopicName;
 import io.walnut.simulation.cluster.SimulatedNode;
@@ -120,7 +120,7 @@ public final class Metering implements Activity {
                 "gets a key",
                 new Counts(0, 0, 0, 0, 1, bytes.getFirst()),
                 () -> client.call((node, call) ->
-                        node.service().reads().get(call, TopicName.of(LOG), key, Consistency.LINEARIZABLE, null)));
+                        node.service().gets().get(call, TopicName.of(LOG), key, Consistency.LINEARIZABLE, null)));
     }
 
     private NewBatch batch(String key, OptionalLong expectedOffset) {

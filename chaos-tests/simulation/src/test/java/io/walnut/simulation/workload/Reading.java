@@ -4,9 +4,11 @@ import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.service.call.Consistency;
+import io.walnut.node.service.call.MinFreshness;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.key.GetOperations;
 import io.walnut.node.service.log.LogDescription;
 import io.walnut.node.service.log.LogOffset;
 import io.walnut.node.service.log.TopicName;
@@ -14,7 +16,6 @@ import io.walnut.node.service.read.ReadFilter;
 import io.walnut.node.service.read.ReadOperations;
 import io.walnut.node.service.read.ReadSpec;
 import io.walnut.node.service.read.TopicScan;
-import io.walnut.node.service.topic.TopicRouter;
 import io.walnut.node.simulation.BrokenRule;
 import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.model.Model;
@@ -129,7 +130,7 @@ public final class Reading implements Activity {
     }
 
     /** @param entitled the index of the last entry that the reader must see */
-    private record Freshness(Consistency consistency, ReadSpec.MinFreshness demand, long entitled, String text) {}
+    private record Freshness(Consistency consistency, MinFreshness demand, long entitled, String text) {}
 
     private Freshness anyFreshness(RandomGenerator random) {
         long stalenessMs = Scene.pick(random, List.of(1L, 50L, 2000L));
@@ -137,10 +138,7 @@ public final class Reading implements Activity {
             case 0 -> new Freshness(Consistency.COMMITTED, null, -1, " locally");
             case 1 ->
                 new Freshness(
-                        Consistency.COMMITTED,
-                        new ReadSpec.MinFreshness(model.index(), 0),
-                        model.index(),
-                        " after a token");
+                        Consistency.COMMITTED, new MinFreshness(model.index(), 0), model.index(), " after a token");
             case 2 -> {
                 long index = model.index();
                 while (index >= 0 && scene.group.entry(index).timeMs() >= scene.scheduler.millis() - stalenessMs) {
@@ -148,7 +146,7 @@ public final class Reading implements Activity {
                 }
                 yield new Freshness(
                         Consistency.COMMITTED,
-                        new ReadSpec.MinFreshness(0, stalenessMs),
+                        new MinFreshness(0, stalenessMs),
                         index,
                         ", at most " + stalenessMs + " ms behind");
             }
@@ -275,7 +273,7 @@ public final class Reading implements Activity {
                 at,
                 scene.reasons().logOrTopic(name).must(Code.INVALID_ARGUMENT, name, log -> !log.findsKeys()),
                 (node, call) -> node.service()
-                        .reads()
+                        .gets()
                         .get(
                                 call,
                                 TopicName.of(name),
@@ -283,7 +281,7 @@ public final class Reading implements Activity {
                                 Consistency.LINEARIZABLE,
                                 null)
                         .found()
-                        .map(TopicRouter.Found::record));
+                        .map(GetOperations.Found::record));
         check(
                 expected.everHeld(name, (log, index) -> {
                     Optional<ModelRecord> newest = log.newest(key, index)

@@ -3,11 +3,11 @@ package io.walnut.simulation.workload;
 import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.service.append.CursorUpdate;
-import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.ServiceException.Code;
+import io.walnut.node.service.key.GetOperations;
 import io.walnut.node.service.log.TopicName;
-import io.walnut.node.service.topic.TopicRouter;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
@@ -149,14 +149,13 @@ public final class Recipes implements Activity {
         var next = new WrittenRecord(text, scene.newValue());
         ByteBuffer key = StandardCharsets.UTF_8.encode(next.key());
         long askedIndex = model.index();
-        TopicRouter.Versioned answer = counter.callAt(
+        GetOperations.Versioned answer = counter.callAt(
                 counter.anyNode(random),
                 scene.reasons()
                         .logOrTopic(log.name())
                         .must(Code.INVALID_ARGUMENT, log.name(), found -> !found.findsKeys()),
-                (node, call) -> node.service()
-                        .reads()
-                        .get(call, TopicName.of(log.name()), key, Consistency.LINEARIZABLE, null));
+                (node, call) ->
+                        node.service().gets().get(call, TopicName.of(log.name()), key, Consistency.LINEARIZABLE, null));
         long seen = answer.found().map(found -> found.record().baseOffset()).orElse(KeyChecks.ABSENT);
         boolean byVersion = !answer.version().isEmpty() && random.nextInt(3) > 0;
         if (byVersion) {

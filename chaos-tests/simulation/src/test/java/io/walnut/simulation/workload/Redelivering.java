@@ -1,7 +1,7 @@
 package io.walnut.simulation.workload;
 
 import io.walnut.node.service.append.CursorUpdate;
-import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.cursor.RedeliveryOperations;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.WrittenRecord;

@@ -4,7 +4,7 @@ import static io.walnut.node.simulation.BrokenRule.check;
 
 import io.walnut.node.security.AccessRefusedException;
 import io.walnut.node.security.Caller;
-import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.ServiceException;

@@ -2,7 +2,8 @@ package io.walnut.simulation.workload;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
-import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.append.TopicRouter;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
@@ -13,7 +14,6 @@ import io.walnut.node.service.log.TopicName;
 import io.walnut.node.service.log.TopicPosition;
 import io.walnut.node.service.read.TopicScan;
 import io.walnut.node.service.topic.TopicOperations;
-import io.walnut.node.service.topic.TopicRouter;
 import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
@@ -114,7 +114,7 @@ public final class TopicUse implements Activity {
                 client,
                 client.anyNode(random),
                 (node, call) -> node.service()
-                        .reads()
+                        .gets()
                         .get(
                                 call,
                                 TopicName.of(Scene.TOPIC),

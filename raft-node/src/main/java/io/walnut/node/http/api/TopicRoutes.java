@@ -11,16 +11,16 @@ import io.walnut.node.service.NodeService;
 import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.key.GetOperations;
+import io.walnut.node.service.key.HistoryPage;
+import io.walnut.node.service.key.HistoryQuery;
 import io.walnut.node.service.log.LogOffset;
 import io.walnut.node.service.log.LogOperations;
 import io.walnut.node.service.log.OffsetSpec;
 import io.walnut.node.service.log.TopicName;
 import io.walnut.node.service.log.TopicPosition;
-import io.walnut.node.service.read.HistoryPage;
-import io.walnut.node.service.read.HistoryQuery;
 import io.walnut.node.service.read.TopicScan;
 import io.walnut.node.service.topic.TopicDescription;
-import io.walnut.node.service.topic.TopicRouter;
 import io.walnut.node.web.LogFields;
 import io.walnut.text.Printable;
 import io.walnut.wal.logs.command.LogSeries;
@@ -150,7 +150,7 @@ record TopicRoutes(NodeService service) {
                                 Duration.ZERO,
                                 Consistency.LOCAL),
                         () -> false);
-        for (TopicRouter.Found found : page.records()) {
+        for (GetOperations.Found found : page.records()) {
             BatchView record = new BatchView().over(found.record().bytes());
             boolean _ = RecordList.next(record, found.record().baseOffset());
             records.add(

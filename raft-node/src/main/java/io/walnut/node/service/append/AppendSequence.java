@@ -1,5 +1,6 @@
 package io.walnut.node.service.append;
 
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.Quotas;
 import io.walnut.node.service.call.ServiceException;

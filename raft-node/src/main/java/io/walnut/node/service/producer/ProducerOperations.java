@@ -1,7 +1,7 @@
 package io.walnut.node.service.producer;
 
 import io.walnut.node.service.append.ExpectedLogs;
-import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.ArgumentChecks;
 import io.walnut.node.service.call.BoundedWait;
 import io.walnut.node.service.call.CallContext;

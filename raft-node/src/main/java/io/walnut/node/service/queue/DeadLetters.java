@@ -5,7 +5,7 @@ import io.walnut.node.batch.BatchCompression;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.service.append.AppendMeter;
-import io.walnut.node.service.append.BatchCheck;
+import io.walnut.node.service.batch.BatchCheck;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.node.service.log.TopicNames;

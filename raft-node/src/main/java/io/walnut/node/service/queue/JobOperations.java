@@ -4,7 +4,7 @@ import com.google.common.collect.Lists;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.service.append.AppendOperations;
-import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.ArgumentChecks;
 import io.walnut.node.service.call.BoundedWait;
 import io.walnut.node.service.call.CallContext;

@@ -14,17 +14,14 @@ import io.walnut.node.service.call.ServiceOperation;
 import io.walnut.node.service.log.LogCatalog;
 import io.walnut.node.service.log.LogLookup;
 import io.walnut.node.service.log.LogOffset;
-import io.walnut.node.service.log.TopicName;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.node.service.state.LogWatch;
 import io.walnut.node.service.state.TailWaiters;
-import io.walnut.node.service.topic.TopicRouter;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
-import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -44,7 +41,6 @@ public final class ReadOperations {
     private final CallRunner calls;
     private final Quotas quotas;
     private final TailWaiters tails;
-    private final TopicRouter router;
     private final NodeMetrics metrics;
 
     public ReadOperations(
@@ -53,9 +49,7 @@ public final class ReadOperations {
             CallRunner calls,
             Quotas quotas,
             TailWaiters tails,
-            TopicRouter router,
             NodeMetrics metrics) {
-        this.router = router;
         this.replica = replica;
         this.lookup = lookup;
         this.calls = calls;
@@ -98,35 +92,6 @@ public final class ReadOperations {
         } finally {
             metrics.tails.decrement();
         }
-    }
-
-    /** Returns the newest record of a key in a log or topic whose keys are indexed, as a run of its own, and the key's version. */
-    public TopicRouter.Versioned get(
-            CallContext call,
-            TopicName name,
-            ByteBuffer key,
-            Consistency consistency,
-            ReadSpec.@Nullable MinFreshness freshness)
-            throws ServiceException {
-        return calls.run(call, ServiceOperation.READ, name.authorizedAs(call, ServiceOperation.READ), () -> {
-            if (freshness != null) {
-                lookup.require(call, freshness.token(), freshness.maxStalenessMs());
-            }
-            if (!quotas.awaitRead(call)) {
-                throw quotas.refuseRead();
-            }
-            LogSeries series = lookup.resolve(call, name, consistency);
-            LogCatalog.authorize(call, ServiceOperation.READ, series, 0);
-            TopicRouter.Versioned record = router.get(call, series, key, consistency);
-            record.found().ifPresent(found -> {
-                quotas.chargeRead(call, found.record().bytes().remaining(), false);
-                metrics.readBytes.inc(found.record().bytes().remaining());
-                metrics.readRecords.inc();
-                call.countRead(
-                        metrics.load, series.name(), 1, found.record().bytes().remaining());
-            });
-            return record;
-        });
     }
 
     /**

@@ -1,6 +1,7 @@
 package io.walnut.node.service.read;
 
 import io.walnut.node.service.call.Consistency;
+import io.walnut.node.service.call.MinFreshness;
 import io.walnut.wal.logs.command.Command;
 import org.jspecify.annotations.Nullable;
 
@@ -42,11 +43,4 @@ public record ReadSpec(
             boolean acceptsGaps) {
         this(log, logId, fromOffset, consistency, freshness, filter, acceptsGaps, Scope.LOG);
     }
-
-    /**
-     * How current this node must be. A field that is 0 demands nothing.
-     *
-     * @param token from the {@code AppendReceipt} of an append that the read must see
-     */
-    public record MinFreshness(long token, long maxStalenessMs) {}
 }

@@ -1,5 +1,6 @@
 package io.walnut.node.service.topic;
 
+import io.walnut.node.service.append.TopicRouter;
 import io.walnut.node.service.call.ArgumentChecks;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.CallRunner;

@@ -12,7 +12,7 @@ import io.walnut.node.kafka.wire.KafkaRequest;
 import io.walnut.node.kafka.wire.WouldBlockException;
 import io.walnut.node.net.MemoryBudget;
 import io.walnut.node.service.NodeService;
-import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceOperation;
 import io.walnut.node.service.cluster.LeadershipView;

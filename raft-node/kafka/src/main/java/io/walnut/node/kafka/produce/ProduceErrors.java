@@ -1,7 +1,7 @@
 package io.walnut.node.kafka.produce;
 
 import io.walnut.node.kafka.wire.KafkaErrors;
-import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.log.LogCatalog;
 import org.apache.kafka.common.message.ProduceResponseData.PartitionProduceResponse;

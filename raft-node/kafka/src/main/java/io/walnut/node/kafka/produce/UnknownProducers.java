@@ -4,7 +4,7 @@ import com.google.common.base.Ticker;
 import com.google.common.cache.CacheBuilder;
 import io.walnut.node.kafka.wire.KafkaPort;
 import io.walnut.node.service.NodeService;
-import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.cluster.LeadershipView;
 import io.walnut.node.service.producer.ProducerOperations;

@@ -3,7 +3,7 @@ package io.walnut.node.kafka.records;
 import io.walnut.node.batch.KafkaBatchDecoder;
 import io.walnut.node.batch.PlainBatch;
 import io.walnut.node.net.MemoryBudget;
-import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.wal.logs.RecordTimes;
 import io.walnut.wal.record.BatchWriter;

@@ -1,6 +1,6 @@
 package io.walnut.node.kafka.records;
 
-import io.walnut.node.service.append.DueCheck;
+import io.walnut.node.service.batch.DueCheck;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.wal.record.Header;
 import java.nio.ByteBuffer;

@@ -1,4 +1,4 @@
-package io.walnut.node.service.read;
+package io.walnut.node.service.key;
 
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.read.PageReader;

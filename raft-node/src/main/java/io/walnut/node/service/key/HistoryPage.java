@@ -1,7 +1,6 @@
-package io.walnut.node.service.read;
+package io.walnut.node.service.key;
 
 import io.walnut.node.service.log.TopicPosition;
-import io.walnut.node.service.topic.TopicRouter;
 import java.util.List;
 
 /**
@@ -14,8 +13,8 @@ import java.util.List;
  * @param version the key's version if the page reaches its newest record, and otherwise empty
  */
 public record HistoryPage(
-        List<TopicRouter.Found> records, TopicPosition position, boolean atEnd, boolean sealed, String version) {
-    HistoryPage with(List<TopicRouter.Found> kept, long generation, String keyVersion) {
+        List<GetOperations.Found> records, TopicPosition position, boolean atEnd, boolean sealed, String version) {
+    HistoryPage with(List<GetOperations.Found> kept, long generation, String keyVersion) {
         var next = new TopicPosition(position.newestLogId(), position.offsets(), generation);
         return new HistoryPage(kept, next, atEnd, sealed, keyVersion);
     }

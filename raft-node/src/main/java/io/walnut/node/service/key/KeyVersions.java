@@ -1,6 +1,7 @@
-package io.walnut.node.service.append;
+package io.walnut.node.service.key;
 
 import io.walnut.node.keys.KeyVersion;
+import io.walnut.node.service.batch.BatchCheck;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.BatchLocation;

@@ -1,10 +1,9 @@
-package io.walnut.node.service.read;
+package io.walnut.node.service.key;
 
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.log.TopicPosition;
 import io.walnut.node.service.state.LogReplica;
-import io.walnut.node.service.topic.TopicRouter;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.command.KeyHash;
@@ -176,7 +175,7 @@ final class HistoryScan {
                 : offsets(position, parts.stream().map(Part::end).toList(), false);
         var merger = new KeyMerger(replica, all, backwards);
         var reader = new KeyRecords(replica, key, backwards);
-        List<TopicRouter.Found> records = new ArrayList<>();
+        List<GetOperations.Found> records = new ArrayList<>();
         long bytes = 0;
         int next;
         while ((next = merger.next()) >= 0
@@ -189,7 +188,7 @@ final class HistoryScan {
                 break;
             }
             Optional<RecordPage.Run> record = reader.take(offsets);
-            record.ifPresent(run -> records.add(new TopicRouter.Found(offsets.log.name(), run)));
+            record.ifPresent(run -> records.add(new GetOperations.Found(offsets.log.name(), run)));
             bytes += record.map(run -> run.bytes().remaining()).orElse(0);
         }
         long newestId = parts.stream().mapToLong(part -> part.log.id()).max().orElseThrow();

@@ -1,4 +1,4 @@
-package io.walnut.node.service.read;
+package io.walnut.node.service.key;
 
 import com.google.common.collect.Iterables;
 import io.walnut.node.keys.KeyIndex;

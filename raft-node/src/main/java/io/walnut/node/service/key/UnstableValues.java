@@ -1,4 +1,4 @@
-package io.walnut.node.service.append;
+package io.walnut.node.service.key;
 
 import io.walnut.node.read.PageReader;
 import io.walnut.node.service.call.ServiceException;

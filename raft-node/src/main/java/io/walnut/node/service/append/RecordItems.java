@@ -1,4 +1,4 @@
-package io.walnut.node.service.topic;
+package io.walnut.node.service.append;
 
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.wal.record.BatchView;

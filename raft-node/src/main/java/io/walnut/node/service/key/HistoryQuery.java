@@ -1,4 +1,4 @@
-package io.walnut.node.service.read;
+package io.walnut.node.service.key;
 
 import io.walnut.node.service.call.ArgumentChecks;
 import io.walnut.node.service.call.Consistency;

@@ -1,4 +1,4 @@
-package io.walnut.node.service.append;
+package io.walnut.node.service.batch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;

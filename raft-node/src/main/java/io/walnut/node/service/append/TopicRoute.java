@@ -1,6 +1,6 @@
-package io.walnut.node.service.topic;
+package io.walnut.node.service.append;
 
-import io.walnut.node.service.append.NewBatch;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.record.BatchView;

@@ -1,4 +1,4 @@
-package io.walnut.node.service.append;
+package io.walnut.node.service.key;
 
 import io.walnut.node.keys.KeyPartitions;
 import io.walnut.node.read.PageReader;

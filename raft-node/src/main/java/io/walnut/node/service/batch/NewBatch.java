@@ -1,4 +1,4 @@
-package io.walnut.node.service.append;
+package io.walnut.node.service.batch;
 
 import io.walnut.node.batch.PlainBatch;
 import io.walnut.node.service.call.ServiceException;
@@ -131,7 +131,7 @@ public record NewBatch(
             return new Keys(idempotencyKey, conditionKey, keyOffset, anyRecords, keyLog, topic, texts, routedBy);
         }
 
-        boolean hasCondition() {
+        public boolean hasCondition() {
             return conditionKey != null || !versions.isEmpty();
         }
     }
@@ -167,12 +167,12 @@ public record NewBatch(
                 log, records, count, crc32c, producer, expectedOffset, writerEpoch, traceparent, transcoder, keys, id);
     }
 
-    long stampedLogId() {
+    public long stampedLogId() {
         return producer == null ? Command.ANY_LOG : producer.logId;
     }
 
     /** Returns whether neither the batch nor its stamp has the id of another log. */
-    boolean fits(LogInfo found) {
+    public boolean fits(LogInfo found) {
         return (logId == Command.ANY_LOG || logId == found.id())
                 && (stampedLogId() == Command.ANY_LOG || stampedLogId() == found.id());
     }
@@ -259,21 +259,21 @@ public record NewBatch(
      * Returns whether the batch has a key condition on a whole topic. Such a batch gets an entry of its own, because the records of one
      * entry are not ordered across partitions.
      */
-    boolean hasConditionOnTopic() {
+    public boolean hasConditionOnTopic() {
         return (keys.conditionKey != null && keys.topic != null)
                 || (!keys.versions.isEmpty() && LogName.partitionNumber(log) >= 0);
     }
 
     /** Returns the number of records at the end that are copies of deletes. */
-    int copies() {
+    public int copies() {
         return keys.topic == null ? 0 : keys.topic.copies;
     }
 
-    int routedBy() {
+    public int routedBy() {
         return keys.routedBy;
     }
 
-    int sizeBytes() {
+    public int sizeBytes() {
         return records.remaining();
     }
 }

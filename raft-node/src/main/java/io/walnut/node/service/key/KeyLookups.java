@@ -1,8 +1,9 @@
-package io.walnut.node.service.append;
+package io.walnut.node.service.key;
 
 import io.walnut.node.keys.IdempotencyLog;
 import io.walnut.node.keys.KeyPartitions;
 import io.walnut.node.keys.KeyVersion;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.ArgumentChecks;
 import io.walnut.node.service.call.BoundedWait;
 import io.walnut.node.service.call.CallContext;
@@ -65,7 +66,7 @@ public final class KeyLookups {
     /** Until when the batches of a log get fingerprints, by its id. Logs that share a slot get them needlessly. */
     private final AtomicLongArray fingerprintUntilNanos;
 
-    KeyLookups(LogReplica replica, LogLeader leader, BoundedWait wait, int batchBytes) {
+    public KeyLookups(LogReplica replica, LogLeader leader, BoundedWait wait, int batchBytes) {
         this.environment = replica.environment();
         this.fingerprintUntilNanos = new AtomicLongArray(
                 LongStream.generate(environment::nanoTime).limit(SLOTS).toArray());
@@ -78,7 +79,7 @@ public final class KeyLookups {
     }
 
     /** Returns the checks for a batch. Blocks only if it has {@link NewBatch#keys}. */
-    KeyChecks checks(CallContext call, NewBatch batch, ByteBuffer records, LogInfo log, LogPolicy policy)
+    public KeyChecks checks(CallContext call, NewBatch batch, ByteBuffer records, LogInfo log, LogPolicy policy)
             throws ServiceException {
         NewBatch.Keys keys = batch.keys();
         NewBatch.TopicPart part = keys.topic();
@@ -169,7 +170,7 @@ public final class KeyLookups {
     }
 
     /** Throws if a batch was refused for a reason that the state cannot name: the key of a version, or an ambiguous offset. */
-    void explainMismatch(NewBatch batch, Command.AppendItem item, Result.AppendOutcome outcome)
+    public void explainMismatch(NewBatch batch, Command.AppendItem item, Result.AppendOutcome outcome)
             throws ServiceException {
         if (!(outcome instanceof Result.NotAppended(Result.Rejection why)) || why.reason() != Reason.KEY_MISMATCH) {
             return;

@@ -1,4 +1,4 @@
-package io.walnut.node.service.append;
+package io.walnut.node.service.batch;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedInputStream;
@@ -51,7 +51,7 @@ public final class BatchCheck {
     private long highestMs;
     private boolean usesAppendTime;
 
-    BatchCheck(NodeConfig.Limits limits, LogPolicy policy) {
+    public BatchCheck(NodeConfig.Limits limits, LogPolicy policy) {
         this(limits.batchBytes(), limits.recordBytes(), policy, true);
     }
 
@@ -107,7 +107,7 @@ public final class BatchCheck {
     }
 
     /** Returns true only if the translation of a Kafka batch would pass {@link #check}. */
-    boolean isWithinLimits(NewBatch.Summary batch) {
+    public boolean isWithinLimits(NewBatch.Summary batch) {
         return batch.plainBytes() <= maxBatchBytes
                 && batch.largestRecordBytes() <= maxRecordBytes
                 && (policy.maxRecordBytes() <= 0 || batch.largestRecordBytes() <= policy.maxRecordBytes());
@@ -117,7 +117,7 @@ public final class BatchCheck {
      * Checks a producer stamp as strictly as the index of the named logs does. If one stamp in an entry is malformed, the index
      * rejects the whole entry, including the batches of other clients.
      */
-    static void check(NewBatch.Stamp producer, int count) throws ServiceException {
+    public static void check(NewBatch.Stamp producer, int count) throws ServiceException {
         if (producer.producerId() == 0) {
             throw ServiceException.invalid("producer_id must not be 0; choose a random one, or omit the producer");
         }

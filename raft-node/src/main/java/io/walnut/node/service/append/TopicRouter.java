@@ -1,22 +1,17 @@
-package io.walnut.node.service.topic;
+package io.walnut.node.service.append;
 
 import com.google.common.collect.Maps;
 import com.google.common.primitives.Ints;
-import io.walnut.node.batch.RecordPage;
 import io.walnut.node.keys.KeyPartitions;
-import io.walnut.node.service.append.AppendOperations;
-import io.walnut.node.service.append.KeyLookups;
-import io.walnut.node.service.append.KeyVersions;
-import io.walnut.node.service.append.NewBatch;
-import io.walnut.node.service.append.TopicKeys;
-import io.walnut.node.service.append.UnstableValues;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.BoundedWait;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.CallRunner;
-import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.call.ServiceInternal;
 import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.key.KeyLookups;
+import io.walnut.node.service.key.TopicKeys;
+import io.walnut.node.service.key.UnstableValues;
 import io.walnut.node.service.log.LogCatalog;
 import io.walnut.node.service.log.LogLookup;
 import io.walnut.node.service.log.TopicName;
@@ -71,17 +66,6 @@ public final class TopicRouter {
 
     /** The batch that one log has appended. */
     public record Appended(String log, AppendReceipt receipt) {}
-
-    /** The newest record of a key, and its log. */
-    public record Found(String log, RecordPage.Run record) {}
-
-    /**
-     * The answer to a get.
-     *
-     * @param found empty if the key is absent
-     * @param version empty while the state cannot check versions
-     */
-    public record Versioned(Optional<Found> found, String version) {}
 
     /**
      * The parameters that determine the partition of each record. The state stores them with an idempotency key.
@@ -425,31 +409,5 @@ public final class TopicRouter {
             }
         }
         return found;
-    }
-
-    /** Returns the newest record of a key, unless the key is absent. The caller may read every log of the series. */
-    @ServiceInternal
-    public Versioned get(CallContext call, LogSeries series, ByteBuffer key, Consistency consistency)
-            throws ServiceException {
-        lookup.requireKeyIndex(call, lookup.log(series, KeyPartitions.home(key, series.count())), consistency);
-        KeyVersions versions = appends.keys.versions;
-        KeyVersions.Start start = versions.start(series);
-        KeyVersions.Lookup found = versions.find(series, start, key, wait.lookupDeadlineNanos(call));
-        if (series.count() > 0) { // the topic may have grown
-            LogCatalog.authorize(
-                    call,
-                    ServiceOperation.READ,
-                    new LogSeries(
-                            series.name(), series.firstLogId(), found.logs().size()),
-                    series.count());
-        }
-        if (replica.find(series.firstLogId()).isEmpty()) {
-            throw ServiceException.deleted(series.name());
-        }
-        return new Versioned(
-                found.value()
-                        .map(newest ->
-                                new Found(newest.log().name(), newest.write().record())),
-                start.hasVersions() ? found.version().text() : "");
     }
 }

@@ -1,9 +1,6 @@
-package io.walnut.node.service.read;
+package io.walnut.node.service.key;
 
 import io.walnut.node.metrics.NodeMetrics;
-import io.walnut.node.service.append.KeyLookups;
-import io.walnut.node.service.append.KeyVersions;
-import io.walnut.node.service.append.TopicKeys;
 import io.walnut.node.service.call.BoundedWait;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.Consistency;
@@ -19,7 +16,6 @@ import io.walnut.node.service.state.LogReplica;
 import io.walnut.node.service.state.LogWatch;
 import io.walnut.node.service.state.TailWaiters;
 import io.walnut.node.service.topic.TopicOperations;
-import io.walnut.node.service.topic.TopicRouter;
 import io.walnut.node.task.Environment;
 import io.walnut.text.Printable;
 import io.walnut.wal.logs.KeyMetadata;
@@ -158,7 +154,7 @@ public final class HistoryOperations {
             after.add(log);
             trimmed |= log.startOffset() > logs.get(number).startOffset();
         }
-        List<TopicRouter.Found> records = page.records();
+        List<GetOperations.Found> records = page.records();
         if (continues && mayHaveLostNext(series, after, start)) {
             throw ServiceException.partitionDeleted(series.name(), after.getFirst());
         }

@@ -1,7 +1,9 @@
-package io.walnut.node.service.append;
+package io.walnut.node.service.key;
 
 import io.walnut.node.batch.PlainBatch;
 import io.walnut.node.keys.KeyPartitions;
+import io.walnut.node.service.batch.BatchCheck;
+import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.Boundaries;
@@ -25,8 +27,8 @@ import java.util.Set;
  * of its key, which go to the key's home partition. It is only marked if a boundary puts the value that it deletes ahead of the original.
  * See ADR 48. For one thread.
  */
-final class CopiedDeletes {
-    static final CopiedDeletes NONE = new CopiedDeletes(Map.of());
+public final class CopiedDeletes {
+    public static final CopiedDeletes NONE = new CopiedDeletes(Map.of());
 
     /** The keys whose deletes get a mark, by the names of the partitions. */
     private final Map<String, Set<ByteBuffer>> marked;
@@ -36,7 +38,8 @@ final class CopiedDeletes {
     }
 
     /** Blocks to look keys up, if the batches have copies. */
-    static CopiedDeletes find(LogReplica replica, List<NewBatch> batches, long deadlineNanos) throws ServiceException {
+    public static CopiedDeletes find(LogReplica replica, List<NewBatch> batches, long deadlineNanos)
+            throws ServiceException {
         Map<String, Set<ByteBuffer>> deleted = new HashMap<>();
         List<Map.Entry<NewBatch, KnownTopic>> topics = new ArrayList<>();
         for (NewBatch batch : batches.size() > 1 ? batches : List.<NewBatch>of()) {
@@ -102,12 +105,12 @@ final class CopiedDeletes {
                 && replica.newestRecord(log, key.duplicate(), deadlineNanos).isPresent();
     }
 
-    boolean concerns(NewBatch batch) {
+    public boolean concerns(NewBatch batch) {
         return marked.containsKey(batch.log());
     }
 
     /** Returns a valid batch with the marks. A delete that follows a value of its key in the batch gets none. */
-    PlainBatch mark(NewBatch batch) throws ServiceException {
+    public PlainBatch mark(NewBatch batch) throws ServiceException {
         Set<ByteBuffer> keys = new HashSet<>(marked.getOrDefault(batch.log(), Set.of()));
         try {
             var records = new BatchWriter(batch.sizeBytes());

@@ -1,4 +1,4 @@
-package io.walnut.node.service.append;
+package io.walnut.node.service.batch;
 
 import io.walnut.text.DueHeader;
 import java.nio.ByteBuffer;
