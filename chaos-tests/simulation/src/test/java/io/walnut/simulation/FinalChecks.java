@@ -35,7 +35,7 @@ final class FinalChecks {
             "OpenParts.parts",
             "TierLeader.others",
             "KeyIndex.tailLocks",
-            "LogCatalog.attributeLocks",
+            "AlterOperations.attributeLocks",
             "Listeners.all",
             "Schedules.all",
             "LogsState.listeners",

@@ -12,6 +12,7 @@ import io.walnut.node.service.append.CursorUpdate;
 import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.Consistency;
+import io.walnut.node.service.change.AlterOperations;
 import io.walnut.node.service.key.GetOperations;
 import io.walnut.node.service.log.LogDescription;
 import io.walnut.node.service.log.LogOperations;
@@ -259,11 +260,12 @@ final class LogService implements LogServiceGrpc.AsyncService, BindableService {
     @Override
     public void alterLog(AlterLogRequest request, StreamObserver<AlterLogResponse> client) {
         errors.answer(client, () -> {
-            LogOperations.Altered altered = logs.alter(
-                    CallContexts.current(request),
-                    request.getName(),
-                    request.getLogId(),
-                    LogMessages.settings(request.getSettings()));
+            AlterOperations.Altered altered = service.alters()
+                    .alter(
+                            CallContexts.current(request),
+                            request.getName(),
+                            request.getLogId(),
+                            LogMessages.settings(request.getSettings()));
             return AlterLogResponse.newBuilder()
                     .setLog(LogMessages.protocol(altered.log()))
                     .setDetails(LogMessages.details(
@@ -275,7 +277,7 @@ final class LogService implements LogServiceGrpc.AsyncService, BindableService {
     @Override
     public void sealLog(SealLogRequest request, StreamObserver<SealLogResponse> client) {
         errors.answer(client, () -> {
-            LogInfo log = logs.seal(CallContexts.current(request), request.getName(), request.getLogId());
+            LogInfo log = service.fences().seal(CallContexts.current(request), request.getName(), request.getLogId());
             return SealLogResponse.newBuilder()
                     .setLog(LogMessages.protocol(log))
                     .build();
@@ -285,8 +287,12 @@ final class LogService implements LogServiceGrpc.AsyncService, BindableService {
     @Override
     public void trimLog(TrimLogRequest request, StreamObserver<TrimLogResponse> client) {
         errors.answer(client, () -> {
-            LogInfo log = logs.trim(
-                    CallContexts.current(request), request.getName(), request.getLogId(), request.getBeforeOffset());
+            LogInfo log = service.trims()
+                    .trim(
+                            CallContexts.current(request),
+                            request.getName(),
+                            request.getLogId(),
+                            request.getBeforeOffset());
             return TrimLogResponse.newBuilder()
                     .setLog(LogMessages.protocol(log))
                     .build();
@@ -296,8 +302,12 @@ final class LogService implements LogServiceGrpc.AsyncService, BindableService {
     @Override
     public void fenceLog(FenceLogRequest request, StreamObserver<FenceLogResponse> client) {
         errors.answer(client, () -> {
-            LogInfo log = logs.fence(
-                    CallContexts.current(request), request.getName(), request.getLogId(), request.getWriterEpoch());
+            LogInfo log = service.fences()
+                    .fence(
+                            CallContexts.current(request),
+                            request.getName(),
+                            request.getLogId(),
+                            request.getWriterEpoch());
             return FenceLogResponse.newBuilder()
                     .setLog(LogMessages.protocol(log))
                     .build();
@@ -307,7 +317,8 @@ final class LogService implements LogServiceGrpc.AsyncService, BindableService {
     @Override
     public void deleteLog(DeleteLogRequest request, StreamObserver<DeleteLogResponse> client) {
         errors.answer(client, () -> {
-            logs.delete(CallContexts.current(request), request.getName(), request.getLogId(), request.getForce());
+            service.deletes()
+                    .delete(CallContexts.current(request), request.getName(), request.getLogId(), request.getForce());
             return DeleteLogResponse.getDefaultInstance();
         });
     }
@@ -329,7 +340,7 @@ final class LogService implements LogServiceGrpc.AsyncService, BindableService {
     @Override
     public void deletePartitions(DeletePartitionsRequest request, StreamObserver<DeletePartitionsResponse> client) {
         errors.answer(client, () -> {
-            service.topics()
+            service.deletes()
                     .deletePartitions(CallContexts.current(request), request.getName(), request.getFirstLogId());
             return DeletePartitionsResponse.getDefaultInstance();
         });

@@ -124,11 +124,12 @@ final class TopicService implements TopicServiceGrpc.AsyncService, BindableServi
     @Override
     public void alterTopic(AlterTopicRequest request, StreamObserver<AlterTopicResponse> client) {
         errors.answer(client, () -> {
-            topics.alter(
-                    CallContexts.current(request),
-                    name(request.hasGuardedTopic() ? request.getGuardedTopic() : request.getTopic()),
-                    LogMessages.settings(request.getSettings()),
-                    LogMessages.webHook(request.getWebHook()));
+            service.alters()
+                    .alter(
+                            CallContexts.current(request),
+                            name(request.hasGuardedTopic() ? request.getGuardedTopic() : request.getTopic()),
+                            LogMessages.settings(request.getSettings()),
+                            LogMessages.webHook(request.getWebHook()));
             return AlterTopicResponse.getDefaultInstance();
         });
     }
@@ -144,7 +145,7 @@ final class TopicService implements TopicServiceGrpc.AsyncService, BindableServi
     @Override
     public void fenceTopic(FenceTopicRequest request, StreamObserver<FenceTopicResponse> client) {
         errors.answer(client, () -> {
-            topics.fence(CallContexts.current(request), name(request.getTopic()), request.getWriterEpoch());
+            service.fences().fence(CallContexts.current(request), name(request.getTopic()), request.getWriterEpoch());
             return FenceTopicResponse.getDefaultInstance();
         });
     }
@@ -152,7 +153,7 @@ final class TopicService implements TopicServiceGrpc.AsyncService, BindableServi
     @Override
     public void declareTopic(DeclareTopicRequest request, StreamObserver<DeclareTopicResponse> client) {
         errors.answer(client, () -> {
-            topics.declare(CallContexts.current(request), request.getName(), request.getIsTopic());
+            service.alters().declare(CallContexts.current(request), request.getName(), request.getIsTopic());
             return DeclareTopicResponse.getDefaultInstance();
         });
     }
@@ -176,10 +177,11 @@ final class TopicService implements TopicServiceGrpc.AsyncService, BindableServi
     @Override
     public void trimTopic(TrimTopicRequest request, StreamObserver<TrimTopicResponse> client) {
         errors.answer(client, () -> {
-            topics.trim(
-                    CallContexts.current(request),
-                    name(request.getTopic()),
-                    LogMessages.offsetSpec(request.getBefore()));
+            service.trims()
+                    .trim(
+                            CallContexts.current(request),
+                            name(request.getTopic()),
+                            LogMessages.offsetSpec(request.getBefore()));
             return TrimTopicResponse.getDefaultInstance();
         });
     }
@@ -187,7 +189,7 @@ final class TopicService implements TopicServiceGrpc.AsyncService, BindableServi
     @Override
     public void deleteTopic(DeleteTopicRequest request, StreamObserver<DeleteTopicResponse> client) {
         errors.answer(client, () -> {
-            topics.delete(CallContexts.current(request), name(request.getTopic()));
+            service.deletes().delete(CallContexts.current(request), name(request.getTopic()));
             return DeleteTopicResponse.getDefaultInstance();
         });
     }

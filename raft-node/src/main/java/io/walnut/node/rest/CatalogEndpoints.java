@@ -55,7 +55,7 @@ record CatalogEndpoints(NodeService service) {
                 && (created || found.summary().lastAppendMs() == 0)) {
             // Pass the other settings again, so that the default idempotency window for web hooks does not replace a
             // window that the request specifies.
-            service.topics().alter(audited, request.topic(), wanted.values(), webHook);
+            service.alters().alter(audited, request.topic(), wanted.values(), webHook);
         } else {
             for (var setting : webHook.values().entrySet()) {
                 if (!setting.getValue().equals(found.webHook().get(setting.getKey()))) {
@@ -110,7 +110,7 @@ record CatalogEndpoints(NodeService service) {
                     "expected either settings, such as {\"max_age_ms\": 86400000}, or a new number of partitions");
         }
         if (change.changesSettings()) {
-            service.topics().alter(audited, request.topic(), change.values(), change.webHook());
+            service.alters().alter(audited, request.topic(), change.values(), change.webHook());
         } else {
             service.topics().grow(audited, request.topic(), change.partitions());
         }
@@ -131,7 +131,7 @@ record CatalogEndpoints(NodeService service) {
                 ? request.time("before_time")
                 : new OffsetSpec.Exact(
                         RestRequest.parseNumber("before", request.required("before"), 0, Long.MAX_VALUE));
-        service.topics().trim(call.withRequest(before::toString), request.topic(), before);
+        service.trims().trim(call.withRequest(before::toString), request.topic(), before);
         return afterChange(call, request);
     }
 
@@ -144,7 +144,7 @@ record CatalogEndpoints(NodeService service) {
     }
 
     RestResponse delete(CallContext call, RestRequest request) throws ServiceException {
-        service.topics().delete(call, request.topic());
+        service.deletes().delete(call, request.topic());
         return RestResponse.NO_CONTENT;
     }
 

@@ -1,6 +1,6 @@
 package io.walnut.node.service;
 
-import static io.walnut.node.service.log.LetterLogs.ROSTER_PREFIX;
+import static io.walnut.node.service.append.LetterLogs.ROSTER_PREFIX;
 
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.Consistency;

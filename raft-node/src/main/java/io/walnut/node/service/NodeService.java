@@ -6,6 +6,7 @@ import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.service.append.AppendMeter;
 import io.walnut.node.service.append.AppendOperations;
 import io.walnut.node.service.append.ImportOperations;
+import io.walnut.node.service.append.LetterLogs;
 import io.walnut.node.service.append.RestoreOperations;
 import io.walnut.node.service.append.TopicRouter;
 import io.walnut.node.service.call.BoundedWait;
@@ -15,6 +16,11 @@ import io.walnut.node.service.call.Quotas;
 import io.walnut.node.service.call.RequestMemory;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.change.AlterOperations;
+import io.walnut.node.service.change.DeleteOperations;
+import io.walnut.node.service.change.FenceOperations;
+import io.walnut.node.service.change.SupersedingMarks;
+import io.walnut.node.service.change.TrimOperations;
 import io.walnut.node.service.cluster.NodeStatus;
 import io.walnut.node.service.coordinator.CoordinatorOperations;
 import io.walnut.node.service.coordinator.ShareQueues;
@@ -25,7 +31,6 @@ import io.walnut.node.service.cursor.WorkerFailures;
 import io.walnut.node.service.key.GetOperations;
 import io.walnut.node.service.key.HistoryOperations;
 import io.walnut.node.service.log.DeletedLogOperations;
-import io.walnut.node.service.log.LetterLogs;
 import io.walnut.node.service.log.LogCatalog;
 import io.walnut.node.service.log.LogLookup;
 import io.walnut.node.service.log.LogOperations;
@@ -61,6 +66,10 @@ public final class NodeService implements AutoCloseable {
     private final HistoryOperations histories;
     private final LogOperations logs;
     private final LogCatalog catalog;
+    private final TrimOperations trims;
+    private final DeleteOperations deletes;
+    private final AlterOperations alters;
+    private final FenceOperations fences;
     private final LetterLogs letterLogs;
     private final TopicOperations topics;
     private final TopicRouter router;
@@ -108,15 +117,20 @@ public final class NodeService implements AutoCloseable {
         this.memory = new RequestMemory(Runtime.getRuntime().maxMemory(), environment);
         this.tails = new TailWaiters(replica);
         this.catalog = new LogCatalog(replica, leader, wait, quotas, guard, names);
-        this.letterLogs = new LetterLogs(replica, catalog);
+        this.logs = new LogOperations(replica, leader, compaction, lookup, wait, calls, guard);
+
+        this.topics = new TopicOperations(replica, catalog, logs, lookup, calls);
+        var marks = new SupersedingMarks(replica, leader, wait);
+        this.trims = new TrimOperations(replica, leader, lookup, catalog, topics, marks, wait, calls);
+        this.deletes = new DeleteOperations(replica, leader, lookup, catalog, topics, guard, marks, wait, calls);
+        this.alters = new AlterOperations(replica, leader, catalog, logs, topics, calls);
+        this.fences = new FenceOperations(replica, leader, lookup, catalog, logs, topics, calls);
+        this.letterLogs = new LetterLogs(replica, catalog, alters);
         metrics.load.useTopics(names::topicOrLog);
         this.appends = new AppendOperations(replica, leader, lookup, shares, wait, quotas, letterLogs, config, metrics);
         this.router = new TopicRouter(replica, lookup, wait, appends);
         this.reads = new ReadOperations(replica, lookup, calls, quotas, tails, metrics);
         this.gets = new GetOperations(replica, lookup, appends.keys.versions, wait, calls, quotas, metrics);
-        this.logs = new LogOperations(replica, leader, compaction, lookup, wait, calls, guard);
-
-        this.topics = new TopicOperations(replica, leader, catalog, logs, lookup, calls, guard);
         this.histories = new HistoryOperations(replica, lookup, topics, appends.keys, wait, quotas, tails, metrics);
         this.coordinators = new CoordinatorOperations(replica, leader, config);
         this.imports = new ImportOperations(replica, leader, lookup, wait, quotas, config, metrics);
@@ -195,6 +209,22 @@ public final class NodeService implements AutoCloseable {
 
     public LogCatalog catalog() {
         return catalog;
+    }
+
+    public TrimOperations trims() {
+        return trims;
+    }
+
+    public DeleteOperations deletes() {
+        return deletes;
+    }
+
+    public AlterOperations alters() {
+        return alters;
+    }
+
+    public FenceOperations fences() {
+        return fences;
     }
 
     public LetterLogs letterLogs() {

@@ -171,7 +171,7 @@ public class NodeServiceTest {
 
     @Test
     void aCompactionThatAChangeOvertakesCanBeRepeated() throws Exception {
-        var _ = service.logs().alter(owner, LOG, Command.ANY_LOG, Map.of(Setting.COMPACT_BY_KEY, 1L));
+        var _ = service.alters().alter(owner, LOG, Command.ANY_LOG, Map.of(Setting.COMPACT_BY_KEY, 1L));
         group.compactionFailure = new ConcurrentModificationException("compact it again");
 
         assertThatThrownBy(() -> service.logs().compact(owner, LOG, Command.ANY_LOG))
@@ -262,7 +262,7 @@ public class NodeServiceTest {
         assertFails(
                 Code.INVALID_ARGUMENT,
                 "compression 9 is unknown",
-                () -> service.logs().alter(owner, LOG, Command.ANY_LOG, Map.of(Setting.COMPRESSION, 9L)));
+                () -> service.alters().alter(owner, LOG, Command.ANY_LOG, Map.of(Setting.COMPRESSION, 9L)));
         assertThat(group.replica.find(LOG).orElseThrow().endOffset()).isZero();
         assertThat(metrics.appendErrors.getCount()).isEqualTo(3);
     }
@@ -291,12 +291,12 @@ public class NodeServiceTest {
                 () -> service.logs().create(other, LOG, Map.of(), true),
                 () -> service.logs().find(other, LOG, Consistency.LOCAL),
                 () -> service.logs().describe(other, LOG, Consistency.LOCAL),
-                () -> service.logs().alter(other, LOG, log.id(), Map.of()),
-                () -> service.logs().seal(other, LOG, log.id()),
-                () -> service.logs().trim(other, LOG, log.id(), 0),
-                () -> service.logs().fence(other, LOG, log.id(), 1),
+                () -> service.alters().alter(other, LOG, log.id(), Map.of()),
+                () -> service.fences().seal(other, LOG, log.id()),
+                () -> service.trims().trim(other, LOG, log.id(), 0),
+                () -> service.fences().fence(other, LOG, log.id(), 1),
                 () -> service.logs().compact(other, LOG, log.id()),
-                () -> service.logs().delete(other, LOG, log.id(), false),
+                () -> service.deletes().delete(other, LOG, log.id(), false),
                 () -> service.cursors().commit(other, log.id(), update),
                 () -> service.cursors().remove(other, log.id(), update),
                 () -> service.cursors().lease(other, LOG, log.id(), "cursor", "me", 1, Command.NO_EPOCH),
@@ -348,10 +348,10 @@ public class NodeServiceTest {
     @Test
     void changesAreAuditedWithTheirOutcomeButAppendsAndInvalidRequestsAreNot() throws Exception {
         assertThat(append("a").firstOffset()).isZero();
-        assertFails(Code.INVALID_ARGUMENT, "offset", () -> service.logs().trim(owner, LOG, Command.ANY_LOG, -1));
+        assertFails(Code.INVALID_ARGUMENT, "offset", () -> service.trims().trim(owner, LOG, Command.ANY_LOG, -1));
         assertFails(
-                Code.LOG_NOT_FOUND, "own/missing", () -> service.logs().seal(owner, "own/missing", Command.ANY_LOG));
-        service.logs().delete(owner.withRequest(() -> "the last request"), LOG, Command.ANY_LOG, false);
+                Code.LOG_NOT_FOUND, "own/missing", () -> service.fences().seal(owner, "own/missing", Command.ANY_LOG));
+        service.deletes().delete(owner.withRequest(() -> "the last request"), LOG, Command.ANY_LOG, false);
 
         await("the last line", () -> files.audit(1).lines().anyMatch(line -> line.matches(".*the last request.*}")));
         assertThat(files.audit(1).lines())
@@ -456,7 +456,7 @@ public class NodeServiceTest {
     void aFollowerNamesTheLeader() {
         group.member.follow("n2");
 
-        assertThatThrownBy(() -> service.logs().seal(owner, LOG, Command.ANY_LOG))
+        assertThatThrownBy(() -> service.fences().seal(owner, LOG, Command.ANY_LOG))
                 .isInstanceOfSatisfying(
                         ServiceException.NotLeader.class,
                         e -> assertThat(e.leaderId()).contains("n2"));

@@ -44,7 +44,7 @@ class RecordTimeScanTest {
         append(70);
         assertThat(member.replica.stateVersion()).isEqualTo(2);
         member.service
-                .logs()
+                .alters()
                 .alter(
                         CALL,
                         "log",
@@ -62,7 +62,7 @@ class RecordTimeScanTest {
                 .join();
         records.remove(9);
         while (!records.isEmpty()) {
-            member.service.logs().trim(CALL, "log", 1, records.removeFirst().offset() + 1);
+            member.service.trims().trim(CALL, "log", 1, records.removeFirst().offset() + 1);
             compare();
         }
     }

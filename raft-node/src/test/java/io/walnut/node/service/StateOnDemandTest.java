@@ -47,7 +47,7 @@ class StateOnDemandTest {
         Stream.of(Setting.values()).forEach(setting -> defaults.put(setting, 0L));
 
         member.service.topics().create(ServedMember.CALL, "t", 2, defaults, 0);
-        member.service.topics().alter(ServedMember.CALL, TopicName.of("t"), defaults, WebHook.NONE);
+        member.service.alters().alter(ServedMember.CALL, TopicName.of("t"), defaults, WebHook.NONE);
 
         assertThat(member.replica.find("t/1")).isPresent();
         assertThat(member.replica.stateVersion()).isEqualTo(4);

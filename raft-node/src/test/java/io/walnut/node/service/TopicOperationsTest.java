@@ -25,9 +25,9 @@ class TopicOperationsTest {
                 NodeService service = group.service(group.config, new NodeMetrics())) {
             String name = ServiceOperation.INTERNAL_PREFIX + "state";
             group.leader.submit(new Command.Create(1, name)).join();
-            assertThatThrownBy(() -> service.topics().trim(CALL, TopicName.of(name), OffsetSpec.END))
+            assertThatThrownBy(() -> service.trims().trim(CALL, TopicName.of(name), OffsetSpec.END))
                     .hasMessageContaining("holds state of the Kafka port");
-            assertThatThrownBy(() -> service.topics().delete(CALL, TopicName.of(name)))
+            assertThatThrownBy(() -> service.deletes().delete(CALL, TopicName.of(name)))
                     .hasMessageContaining("holds state of the Kafka port");
         }
     }
@@ -44,7 +44,7 @@ class TopicOperationsTest {
             try (TopicScan scan = service.reads().scan(CALL, series, from, null, Consistency.LOCAL)) {
                 for (String name : List.of("t/0", "t/1")) {
                     assertThat(scan.hasEnded()).isFalse();
-                    service.logs().seal(CALL, name, Command.ANY_LOG);
+                    service.fences().seal(CALL, name, Command.ANY_LOG);
                     assertThat(scan.chooseNext()).isFalse();
                 }
                 assertThat(scan.hasEnded()).isTrue();

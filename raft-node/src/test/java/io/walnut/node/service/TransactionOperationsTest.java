@@ -139,7 +139,7 @@ class TransactionOperationsTest {
 
     @Test
     void aSealAndTheTailOfItsLogWaitForTheCommit() throws Exception {
-        assertThatThrownBy(() -> member.service.logs().seal(CALL, "log", Command.ANY_LOG))
+        assertThatThrownBy(() -> member.service.fences().seal(CALL, "log", Command.ANY_LOG))
                 .isInstanceOfSatisfying(
                         ServiceException.class,
                         e -> assertThat(e.isRetryable() && e.mayHaveBeenApplied())
@@ -154,7 +154,7 @@ class TransactionOperationsTest {
 
         end(true);
         assertThat(tail.get(60, TimeUnit.SECONDS)).containsExactly(0L, 1L, 2L);
-        assertThat(member.service.logs().seal(CALL, "log", Command.ANY_LOG).sealed())
+        assertThat(member.service.fences().seal(CALL, "log", Command.ANY_LOG).sealed())
                 .isTrue();
     }
 
@@ -164,7 +164,7 @@ class TransactionOperationsTest {
         List<CallRunner.Work<?>> calls = List.of(
                 () -> member.service.cursors().commit(CALL, Command.ANY_LOG, toEnd),
                 () -> member.service.appends().appendAll(CALL, List.of(), List.of(toEnd)),
-                () -> member.service.logs().trim(CALL, "log", Command.ANY_LOG, 3));
+                () -> member.service.trims().trim(CALL, "log", Command.ANY_LOG, 3));
         for (var call : calls) {
             assertThatThrownBy(call::run)
                     .hasFieldOrPropertyWithValue("code", Code.OFFSET_BEYOND_END)
@@ -184,7 +184,7 @@ class TransactionOperationsTest {
         for (CallRunner.Work<?> call : List.<CallRunner.Work<?>>of(
                 () -> member.service.cursors().commit(CALL, Command.ANY_LOG, beyond),
                 () -> member.service.appends().appendAll(CALL, List.of(), List.of(beyond)),
-                () -> member.service.logs().trim(CALL, "log", Command.ANY_LOG, 4))) {
+                () -> member.service.trims().trim(CALL, "log", Command.ANY_LOG, 4))) {
             assertThatThrownBy(call::run)
                     .hasFieldOrPropertyWithValue("code", Code.OFFSET_BEYOND_END)
                     .hasMessageContaining("it ends at 3");

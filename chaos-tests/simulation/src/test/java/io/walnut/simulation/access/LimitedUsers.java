@@ -139,7 +139,7 @@ public final class LimitedUsers implements Activity {
         String second = NUMBERED + "/1";
         Reply<?> prepared = caller.call((node, call) -> {
             if (model.find(first).isPresent()) {
-                node.service().logs().delete(call, first, Command.ANY_LOG, false);
+                node.service().deletes().delete(call, first, Command.ANY_LOG, false);
             }
             return node.service().logs().create(call, second, Map.of(), true);
         });
@@ -166,7 +166,7 @@ public final class LimitedUsers implements Activity {
         String name = Scene.pick(random, List.of(ServiceAttempts.TOPIC, ServiceAttempts.LOG));
         caller.awaitEarlierCalls();
         var _ = caller.call((node, call) -> {
-            node.service().topics().delete(call, TopicName.of(name));
+            node.service().deletes().delete(call, TopicName.of(name));
             return true;
         });
         caller.awaitEarlierCalls();

@@ -199,11 +199,11 @@ record ServiceAttempts(Scene scene) {
                         change(
                                 "fences the topic",
                                 rights -> rights.on(Effect.APPEND, TOPIC),
-                                (service, call) -> service.topics().fence(call, TopicName.of(TOPIC), 1)),
+                                (service, call) -> service.fences().fence(call, TopicName.of(TOPIC), 1)),
                         change(
                                 "fences " + LOG,
                                 rights -> rights.on(Effect.APPEND, LOG),
-                                (service, call) -> service.logs().fence(call, LOG, ANY, 1))));
+                                (service, call) -> service.fences().fence(call, LOG, ANY, 1))));
     }
 
     private Attempt creating(RandomGenerator random) {
@@ -250,12 +250,12 @@ record ServiceAttempts(Scene scene) {
                         change(
                                 "alters " + log,
                                 alters,
-                                (service, call) -> service.logs().alter(call, log, ANY, settings)),
+                                (service, call) -> service.alters().alter(call, log, ANY, settings)),
                         change(
                                 "alters " + name,
                                 rights -> rights.on(Effect.ALTER, name),
                                 (service, call) ->
-                                        service.topics().alter(call, TopicName.of(name), settings, WebHook.NONE)),
+                                        service.alters().alter(call, TopicName.of(name), settings, WebHook.NONE)),
                         change(
                                 "compacts " + log,
                                 alters,
@@ -263,35 +263,35 @@ record ServiceAttempts(Scene scene) {
                         change(
                                 "seals " + LOG,
                                 rights -> rights.on(Effect.ALTER, LOG),
-                                (service, call) -> service.logs().seal(call, LOG, ANY)),
+                                (service, call) -> service.fences().seal(call, LOG, ANY)),
                         change(
                                 "trims " + log,
                                 rights -> rights.on(Effect.TRIM, log),
-                                (service, call) -> service.logs().trim(call, log, ANY, 1)),
+                                (service, call) -> service.trims().trim(call, log, ANY, 1)),
                         change("deletes records of " + log, rights -> rights.on(Effect.TRIM, log), (service, call) -> {
                             LogInfo found =
                                     service.catalog().find(log).orElseThrow(() -> ServiceException.notFound(log));
-                            var _ = service.catalog().trim(call, found, found.endOffset());
+                            var _ = service.trims().trim(call, found, found.endOffset());
                         }),
                         change(
                                 "trims " + name,
                                 rights -> rights.on(Effect.TRIM, name),
                                 (service, call) ->
-                                        service.topics().trim(call, TopicName.of(name), new OffsetSpec.Last(1))),
+                                        service.trims().trim(call, TopicName.of(name), new OffsetSpec.Last(1))),
                         change(
                                 "deletes " + LOG,
                                 rights -> rights.on(Effect.DELETE, LOG),
-                                (service, call) -> service.logs().delete(call, LOG, ANY, false)),
+                                (service, call) -> service.deletes().delete(call, LOG, ANY, false)),
                         change(
                                 "deletes " + name,
                                 rights -> rights.on(Effect.DELETE, name),
-                                (service, call) -> service.topics().delete(call, TopicName.of(name))),
+                                (service, call) -> service.deletes().delete(call, TopicName.of(name))),
                         change(
                                 "deletes the partitions",
                                 rights -> rights.logsOf(TOPIC).contains(TOPIC)
                                         ? Verdict.EITHER
                                         : rights.on(Effect.DELETE, TOPIC),
-                                (service, call) -> service.topics().deletePartitions(call, TOPIC, ANY)),
+                                (service, call) -> service.deletes().deletePartitions(call, TOPIC, ANY)),
                         change(
                                 "creates an internal log",
                                 _ -> Verdict.REFUSED,

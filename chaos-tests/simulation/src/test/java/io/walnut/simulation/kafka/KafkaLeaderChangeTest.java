@@ -48,7 +48,7 @@ class KafkaLeaderChangeTest {
                     .containsExactly(Errors.NOT_LEADER_OR_FOLLOWER);
             append(first);
             elect(1);
-            change((service, call) -> service.logs().delete(call, LOG, Command.ANY_LOG, false));
+            change((service, call) -> service.deletes().delete(call, LOG, Command.ANY_LOG, false));
             create(Map.of());
             append(batch(sender, "second"));
         });

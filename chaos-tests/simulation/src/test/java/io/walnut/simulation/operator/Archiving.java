@@ -113,7 +113,7 @@ public final class Archiving implements Activity {
         operator.start(random, _ -> {
             operator.say("has all logs archived");
             for (ModelLog log : logs) {
-                operator.call((node, call) -> node.service().logs().alter(call, log.name, log.id, settings));
+                operator.call((node, call) -> node.service().alters().alter(call, log.name, log.id, settings));
             }
         });
         scene.awaitClients();
@@ -158,12 +158,12 @@ public final class Archiving implements Activity {
                 if (kind == 0 && !log.name.contains("/")) {
                     operator.say("deletes " + log.name);
                     operator.call((node, call) -> {
-                        node.service().logs().delete(call, log.name, log.id, true);
+                        node.service().deletes().delete(call, log.name, log.id, true);
                         return null;
                     });
                 } else if (kind < 3) {
                     operator.say("trims " + log.name + " before offset " + offset);
-                    operator.call((node, call) -> node.service().logs().trim(call, log.name, log.id, offset));
+                    operator.call((node, call) -> node.service().trims().trim(call, log.name, log.id, offset));
                 }
             }
         });

@@ -199,7 +199,7 @@ public final class Backups implements Activity {
             LogInfo log = operator.describe(name);
             operator.say("deletes " + name + " by mistake");
             operator.call(scene.reasons().log(log), (node, call) -> {
-                node.service().logs().delete(call, name, log.id(), false);
+                node.service().deletes().delete(call, name, log.id(), false);
                 return null;
             });
         });

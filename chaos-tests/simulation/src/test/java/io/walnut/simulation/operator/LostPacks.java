@@ -278,7 +278,7 @@ public final class LostPacks implements Activity {
                     operator.say("trims " + log.name + " past offset " + record.offset);
                     operator.call(
                             scene.reasons().log(log.name),
-                            (node, call) -> node.service().logs().trim(call, log.name, log.id, record.offset + 1));
+                            (node, call) -> node.service().trims().trim(call, log.name, log.id, record.offset + 1));
                 }
             }
         });

@@ -69,7 +69,7 @@ final class Accounts {
         var kept = new OffsetSpec.Last(log.live().count() - 1);
         user.say("trims " + log.name + " to " + kept);
         var _ = Reply.call(user, 1, (node, call) -> {
-            node.service().topics().trim(call, TopicName.of(log.name), kept);
+            node.service().trims().trim(call, TopicName.of(log.name), kept);
             return true;
         });
         change(user, List.of(absent));

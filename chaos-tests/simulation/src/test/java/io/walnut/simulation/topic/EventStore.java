@@ -323,7 +323,7 @@ public final class EventStore implements Activity {
             ModelLog last = partitions.getLast();
             operator.say("deletes " + last.name);
             var _ = Reply.call(operator, 1, (node, call) -> {
-                node.service().logs().delete(call, TOPIC + "/" + (partitions.size() - 1), last.id, true);
+                node.service().deletes().delete(call, TOPIC + "/" + (partitions.size() - 1), last.id, true);
                 return true;
             });
             return;
@@ -345,8 +345,8 @@ public final class EventStore implements Activity {
         var _ = Reply.call(operator, 1, (node, call) -> {
             switch (how) {
                 case 0, 1 -> node.service().topics().grow(call, TopicName.of(TOPIC), size);
-                case 2 -> node.service().topics().trim(call, name, kept);
-                default -> node.service().topics().alter(call, name, settings, WebHook.NONE);
+                case 2 -> node.service().trims().trim(call, name, kept);
+                default -> node.service().alters().alter(call, name, settings, WebHook.NONE);
             }
             return true;
         });

@@ -377,7 +377,7 @@ public final class GrowingMap implements Activity {
                 var home = TopicName.of(record.log.name);
                 user.say("trims " + record.log.name);
                 var _ = Reply.call(user, 1, (node, call) -> {
-                    node.service().topics().trim(call, home, new OffsetSpec.Last(0));
+                    node.service().trims().trim(call, home, new OffsetSpec.Last(0));
                     return true;
                 });
             }
@@ -552,7 +552,7 @@ public final class GrowingMap implements Activity {
         String name = log.name;
         user.say("deletes " + name);
         var _ = Reply.call(user, 1, (node, call) -> {
-            node.service().logs().delete(call, name, log.id, true);
+            node.service().deletes().delete(call, name, log.id, true);
             return true;
         });
     }
@@ -560,7 +560,7 @@ public final class GrowingMap implements Activity {
     private void declare(SimulatedClient client, boolean isTopic) throws InterruptedException {
         client.say("declares " + (isTopic ? "a topic" : "numbered logs"));
         var _ = Reply.call(client, 1, (node, call) -> {
-            node.service().topics().declare(call, TOPIC, isTopic);
+            node.service().alters().declare(call, TOPIC, isTopic);
             return true;
         });
     }
@@ -789,9 +789,9 @@ public final class GrowingMap implements Activity {
         var name = TopicName.of(how % 2 == 0 ? TOPIC : log.name);
         var _ = Reply.call(operator, 1, (node, call) -> {
             if (how < 2) {
-                node.service().topics().trim(call, name, new OffsetSpec.Last(kept));
+                node.service().trims().trim(call, name, new OffsetSpec.Last(kept));
             } else {
-                node.service().topics().alter(call, name, limit, WebHook.NONE);
+                node.service().alters().alter(call, name, limit, WebHook.NONE);
             }
             return true;
         });
@@ -825,7 +825,7 @@ public final class GrowingMap implements Activity {
         if (size > Scene.MAX_PARTITIONS && random.nextInt(3) == 0) {
             client.say("deletes the topic " + TOPIC);
             var _ = Reply.call(client, 1, (node, call) -> {
-                node.service().topics().deletePartitions(call, TOPIC, partitions.getFirst().id);
+                node.service().deletes().deletePartitions(call, TOPIC, partitions.getFirst().id);
                 return true;
             });
         } else if (size <= Scene.MAX_PARTITIONS) {
@@ -843,7 +843,7 @@ public final class GrowingMap implements Activity {
             client.say("fences the topic " + TOPIC + " with epoch " + epoch);
             var name = new TopicName(TOPIC, true, partitions.getFirst().id);
             if (Reply.call(client, 2, (node, call) -> {
-                        node.service().topics().fence(call, name, epoch);
+                        node.service().fences().fence(call, name, epoch);
                         return true;
                     })
                     .ok()) {
@@ -853,7 +853,7 @@ public final class GrowingMap implements Activity {
         }
         client.say("fences each partition of " + TOPIC + " with epoch " + epoch);
         for (ModelLog log : partitions) {
-            if (!Reply.call(client, 2, (node, call) -> node.service().logs().fence(call, log.name, log.id, epoch))
+            if (!Reply.call(client, 2, (node, call) -> node.service().fences().fence(call, log.name, log.id, epoch))
                     .ok()) {
                 return;
             }

@@ -63,7 +63,7 @@ public record ModelTopic(ScriptedGroup group, String name) {
     boolean alter(SimulatedClient client, Map<Setting, Long> settings) throws InterruptedException {
         client.say("alters " + name + " to " + settings);
         return Reply.call(client, 2, (node, call) -> {
-                    node.service().topics().alter(call, TopicName.of(name), settings, WebHook.NONE);
+                    node.service().alters().alter(call, TopicName.of(name), settings, WebHook.NONE);
                     return true;
                 })
                 .ok();

@@ -121,7 +121,7 @@ public final class TopicChanges implements Activity {
             calls.expect(
                     null,
                     "deletes the large topic",
-                    (service, call) -> service.topics().deletePartitions(call, NAME, Command.ANY_LOG));
+                    (service, call) -> service.deletes().deletePartitions(call, NAME, Command.ANY_LOG));
         }
     }
 
@@ -206,7 +206,7 @@ public final class TopicChanges implements Activity {
                                 ? Code.REFUSED
                                 : null,
                         "declares " + (isTopic ? "a topic" : "numbered logs"),
-                        (service, call) -> service.topics().declare(call, NAME, isTopic))) {
+                        (service, call) -> service.alters().declare(call, NAME, isTopic))) {
             requireEffect(topic.isDeclared() == isTopic);
         }
     }
@@ -220,7 +220,7 @@ public final class TopicChanges implements Activity {
         if (calls.expect(
                 !exists(name) ? Code.LOG_NOT_FOUND : refused ? Code.REFUSED : null,
                 "deletes the log " + name + (force ? " by force" : ""),
-                (service, call) -> service.logs().delete(call, name, Command.ANY_LOG, force))) {
+                (service, call) -> service.deletes().delete(call, name, Command.ANY_LOG, force))) {
             requireEffect(!exists(name));
         }
     }
@@ -236,9 +236,9 @@ public final class TopicChanges implements Activity {
                 "deletes " + (numbered ? "the partitions" : "the topic") + (outdated ? " with another id" : ""),
                 (service, call) -> {
                     if (numbered) {
-                        service.topics().deletePartitions(call, NAME, id);
+                        service.deletes().deletePartitions(call, NAME, id);
                     } else {
-                        service.topics().delete(call, new TopicName(NAME, false, id));
+                        service.deletes().delete(call, new TopicName(NAME, false, id));
                     }
                 })) {
             requireEffect(logs.stream().noneMatch(ModelLog::exists)
@@ -256,7 +256,7 @@ public final class TopicChanges implements Activity {
         if (calls.expect(
                 null,
                 "alters " + name + " to " + changes,
-                (service, call) -> service.topics().alter(call, TopicName.of(name), changes, WebHook.NONE))) {
+                (service, call) -> service.alters().alter(call, TopicName.of(name), changes, WebHook.NONE))) {
             expected.forEach((log, settings) -> requireEffect(has(log, settings)));
         }
     }
@@ -288,7 +288,7 @@ public final class TopicChanges implements Activity {
         if (calls.expect(
                 null,
                 "trims all but " + kept + " records of each partition",
-                (service, call) -> service.topics().trim(call, TOPIC, new OffsetSpec.Last(kept)))) {
+                (service, call) -> service.trims().trim(call, TOPIC, new OffsetSpec.Last(kept)))) {
             requireEffect(topic.logs().stream().map(log -> log.start).toList().equals(expected));
         }
     }

@@ -69,7 +69,7 @@ record WebHookChanges(Model model, ModelTopic topic, PredictedCalls calls) {
         long window = first.setting(Setting.IDEMPOTENCY_WINDOW_MS);
         var change = new WebHook(Map.of(example.field, example.given));
         PredictedCalls.Change alter =
-                (service, call) -> service.topics().alter(call, TopicName.of(topic.name()), Map.of(), change);
+                (service, call) -> service.alters().alter(call, TopicName.of(topic.name()), Map.of(), change);
         calls.client().say("sets " + example.field + " to '" + example.given + "'");
         if (example.version > model.version()) {
             Reply<Boolean> reply = calls.caller().call((node, call) -> {
@@ -96,8 +96,8 @@ record WebHookChanges(Model model, ModelTopic topic, PredictedCalls calls) {
             calls.expect(
                     null,
                     "replaces Kafka's settings",
-                    (service, call) -> service.catalog()
-                            .configure(
+                    (service, call) -> service.alters()
+                            .alter(
                                     call,
                                     series,
                                     Map.of(),

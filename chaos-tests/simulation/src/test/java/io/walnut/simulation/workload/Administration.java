@@ -212,7 +212,7 @@ public final class Administration implements Activity {
         admin.say("alters " + log.name() + " to " + changes);
         admin.call(
                 scene.reasons().log(log).needs(changes),
-                (node, call) -> node.service().logs().alter(call, log.name(), log.id(), changes));
+                (node, call) -> node.service().alters().alter(call, log.name(), log.id(), changes));
     }
 
     private void trim(RandomGenerator random, String name) throws Exception {
@@ -221,7 +221,7 @@ public final class Administration implements Activity {
         admin.say("trims " + log.name() + " before offset " + offset);
         admin.call(
                 removal(name, offset).log(log).readable(name, offset),
-                (node, call) -> node.service().logs().trim(call, log.name(), log.id(), offset));
+                (node, call) -> node.service().trims().trim(call, log.name(), log.id(), offset));
     }
 
     /** partitions.md: a trim "can fail with `Unavailable`" while the leader reads, or while a transaction hides records. Bug: partition-cannot-be-trimmed. */
@@ -323,9 +323,9 @@ public final class Administration implements Activity {
                         .may(Code.REFUSED, () -> !topic && name.contains("/")),
                 (node, call) -> {
                     if (topic) {
-                        node.service().topics().deletePartitions(call, Scene.nameOf(name), log.id());
+                        node.service().deletes().deletePartitions(call, Scene.nameOf(name), log.id());
                     } else {
-                        node.service().logs().delete(call, log.name(), log.id(), false);
+                        node.service().deletes().delete(call, log.name(), log.id(), false);
                     }
                     return null;
                 });
@@ -392,8 +392,8 @@ public final class Administration implements Activity {
         LogInfo after = admin.call(
                 scene.reasons().log(log).may(Code.OVERLOADED, log.name(), found -> found.stableOffset() < found.end),
                 (node, call) -> epoch == 0
-                        ? node.service().logs().seal(call, log.name(), log.id())
-                        : node.service().logs().fence(call, log.name(), log.id(), epoch));
+                        ? node.service().fences().seal(call, log.name(), log.id())
+                        : node.service().fences().fence(call, log.name(), log.id(), epoch));
         ModelLog expected = scene.model.log(log.id());
         check(
                 !expected.exists() || expected.stableOffset() >= after.endOffset(),
@@ -412,11 +412,13 @@ public final class Administration implements Activity {
             if (changes.isEmpty()) {
                 catalog.grow(call, series, series.count() + 1);
             } else {
-                catalog.configure(
-                        call,
-                        series,
-                        changes,
-                        catalog.attributes(series.firstLogId()).kafka());
+                node.service()
+                        .alters()
+                        .alter(
+                                call,
+                                series,
+                                changes,
+                                catalog.attributes(series.firstLogId()).kafka());
             }
             return null;
         });
@@ -554,12 +556,12 @@ public final class Administration implements Activity {
                 Reasons reasons = removal(log.name, log.end).may(Code.LOG_NOT_FOUND, () -> !log.exists());
                 admin.call(reasons, (node, call) -> {
                     try {
-                        node.service().logs().delete(call, log.name, log.id, true);
+                        node.service().deletes().delete(call, log.name, log.id, true);
                     } catch (ServiceException e) {
                         if (e.code() != Code.REFUSED || !new TopicTables(scene.model).hasUnreadDelete(log)) {
                             throw e;
                         }
-                        node.service().topics().deletePartitions(call, Scene.nameOf(log.name), Command.ANY_LOG);
+                        node.service().deletes().deletePartitions(call, Scene.nameOf(log.name), Command.ANY_LOG);
                     }
                     return null;
                 });

@@ -90,9 +90,9 @@ public final class BadRequests implements Activity {
                 (service, call) -> service.logs().create(call, "bad", Map.of(Setting.COMPRESSION, 9L), false));
         invalid(
                 "a negative limit",
-                (service, call) -> service.logs().alter(call, LOG, Command.ANY_LOG, Map.of(Setting.MAX_BYTES, -1L)));
-        invalid("the writer epoch 0", (service, call) -> service.logs().fence(call, LOG, Command.ANY_LOG, 0));
-        invalid("a negative offset", (service, call) -> service.logs().trim(call, LOG, Command.ANY_LOG, -2));
+                (service, call) -> service.alters().alter(call, LOG, Command.ANY_LOG, Map.of(Setting.MAX_BYTES, -1L)));
+        invalid("the writer epoch 0", (service, call) -> service.fences().fence(call, LOG, Command.ANY_LOG, 0));
+        invalid("a negative offset", (service, call) -> service.trims().trim(call, LOG, Command.ANY_LOG, -2));
         invalid("a filter with 17 headers", (service, call) -> {
             var filter = new ReadFilter(
                     null, null, Collections.nCopies(17, new ReadFilter.RequiredHeader("h", ByteBuffer.allocate(0))));

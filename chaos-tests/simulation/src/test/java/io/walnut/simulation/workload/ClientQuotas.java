@@ -61,7 +61,7 @@ public final class ClientQuotas implements Activity {
                 take();
                 greedy.environment.sleep(Duration.ofSeconds(1));
                 greedy.call((node, call) -> {
-                    node.service().logs().delete(call, LOG, log.id(), false);
+                    node.service().deletes().delete(call, LOG, log.id(), false);
                     return null;
                 });
             });

@@ -106,7 +106,7 @@ public final class Crowds implements Activity {
             if (random.nextInt(3) == 0) {
                 crowd.say("deletes " + log.name());
                 crowd.call(scene.reasons().log(log), (node, call) -> {
-                    node.service().logs().delete(call, log.name(), log.id(), true);
+                    node.service().deletes().delete(call, log.name(), log.id(), true);
                     return null;
                 });
             } else {

@@ -92,10 +92,10 @@ public final class FullDisks implements Activity {
         works("removes a cursor", (service, call) -> service.cursors().remove(call, log.id(), move(0)));
         works(
                 "sets a limit",
-                (service, call) -> service.logs().alter(call, LOG, log.id(), Map.of(Setting.MAX_RECORDS, 5L)));
-        works("trims", (service, call) -> service.logs().trim(call, LOG, log.id(), 1));
-        works("deletes its log", (service, call) -> service.logs().delete(call, LOG, log.id(), false));
-        works("deletes its topic", (service, call) -> service.topics().delete(call, TopicName.of(TOPIC)));
+                (service, call) -> service.alters().alter(call, LOG, log.id(), Map.of(Setting.MAX_RECORDS, 5L)));
+        works("trims", (service, call) -> service.trims().trim(call, LOG, log.id(), 1));
+        works("deletes its log", (service, call) -> service.deletes().delete(call, LOG, log.id(), false));
+        works("deletes its topic", (service, call) -> service.deletes().delete(call, TopicName.of(TOPIC)));
     }
 
     private void append(NodeService service, CallContext call) throws Exception {

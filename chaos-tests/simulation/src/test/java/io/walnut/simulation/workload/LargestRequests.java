@@ -47,7 +47,7 @@ public final class LargestRequests implements Activity {
                 appendRecords();
                 useNames(log);
                 client.call((node, call) -> {
-                    node.service().logs().delete(call, LOG, log.id(), false);
+                    node.service().deletes().delete(call, LOG, log.id(), false);
                     return null;
                 });
             });

@@ -121,7 +121,7 @@ public final class SmallHeap implements Activity {
         if (random.nextInt(10) == 0) {
             hoarder.say("deletes " + name);
             neverFull(hoarder, (node, call) -> {
-                node.service().logs().delete(call, name, log.id(), true);
+                node.service().deletes().delete(call, name, log.id(), true);
                 return null;
             });
             return;

@@ -22,7 +22,6 @@ import io.walnut.node.service.call.ServiceOperation;
 import io.walnut.node.service.coordinator.ShareQueues;
 import io.walnut.node.service.key.CopiedDeletes;
 import io.walnut.node.service.key.KeyLookups;
-import io.walnut.node.service.log.LetterLogs;
 import io.walnut.node.service.log.LogLookup;
 import io.walnut.node.service.state.AppendReceipt;
 import io.walnut.node.service.state.LogLeader;

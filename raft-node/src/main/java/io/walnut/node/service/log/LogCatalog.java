@@ -28,8 +28,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.locks.ReentrantLock;
-import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
 /**
@@ -41,7 +39,6 @@ import java.util.stream.Stream;
  */
 public final class LogCatalog {
     private static final int PAGE = 1_000;
-    private static final int CONCURRENT_TRIMS = 64;
 
     private final LogReplica replica;
     private final LogLeader leader;
@@ -49,11 +46,6 @@ public final class LogCatalog {
     private final Quotas quotas;
     private final PartitionGuard guard;
     private final TopicNames names;
-    private final LogRemovals removals;
-
-    /** Kafka's settings and those for web hooks share the attributes of a log, so a change of either holds a lock until it is applied. */
-    private final List<ReentrantLock> attributeLocks =
-            Stream.generate(ReentrantLock::new).limit(256).toList();
 
     public LogCatalog(
             LogReplica replica,
@@ -63,7 +55,6 @@ public final class LogCatalog {
             PartitionGuard guard,
             TopicNames names) {
         this.names = names;
-        this.removals = new LogRemovals(replica, leader, wait);
         this.replica = replica;
         this.leader = leader;
         this.wait = wait;
@@ -184,7 +175,8 @@ public final class LogCatalog {
     }
 
     /** Switches to the version of the state that the settings need. A value of 0 needs none, because an older state has no other. */
-    static Map<Setting, Long> supported(LogLeader leader, LogReplica replica, Map<Setting, Long> settings)
+    @ServiceInternal
+    public static Map<Setting, Long> supported(LogLeader leader, LogReplica replica, Map<Setting, Long> settings)
             throws ServiceException {
         leader.checkConfigured(settings);
         Map<Setting, Long> kept = new HashMap<>(settings);
@@ -244,51 +236,8 @@ public final class LogCatalog {
         }
     }
 
-    /** Changes the given settings of all logs, and replaces Kafka's settings. */
-    public void configure(CallContext call, LogSeries series, Map<Setting, Long> changes, LogAttributes.Kafka kafka)
-            throws ServiceException {
-        configure(call, series, changes, before -> before.withKafka(kafka));
-    }
-
     @ServiceInternal
-    public void configure(
-            CallContext call, LogSeries series, Map<Setting, Long> changes, UnaryOperator<LogAttributes> attributes)
-            throws ServiceException {
-        ReentrantLock lock = attributeLocks.get(Math.floorMod(series.firstLogId(), attributeLocks.size()));
-        lock.lock(); // each holder waits for Raft only until append.timeout
-        try {
-            LogInfo _ = change(call, ServiceOperation.ALTER, series, 0, () -> {
-                Map<Setting, Long> kept = supported(leader, replica, changes);
-                LogAttributes before = replica.logs().attributes(series.firstLogId());
-                LogAttributes after = attributes.apply(before);
-                String text = encode(after);
-                Map<Setting, Long> all = prepareWebHook(series, WebHook.in(before), WebHook.in(after), kept);
-                return leader.change(new Command.ConfigureSeries(series, all, text));
-            });
-        } finally {
-            lock.unlock();
-        }
-    }
-
-    /**
-     * Checks that the state's version supports the new web hook settings. Returns {@code changes}, plus the idempotency window for web
-     * hooks if they get an idempotency key and the log has no window set.
-     */
-    private Map<Setting, Long> prepareWebHook(
-            LogSeries series, WebHook before, WebHook after, Map<Setting, Long> changes) throws ServiceException {
-        if (!after.equals(before)) {
-            leader.requireStateVersion(after.stateVersion());
-        }
-        Map<Setting, Long> all = new HashMap<>(changes);
-        if (before.get(WebHook.Field.IDEMPOTENCY_KEY).isEmpty()
-                && !after.get(WebHook.Field.IDEMPOTENCY_KEY).isEmpty()
-                && replica.logs().policy(series.firstLogId()).idempotencyWindowMs() == 0) {
-            all.putIfAbsent(Setting.IDEMPOTENCY_WINDOW_MS, WebHook.IDEMPOTENCY_WINDOW.toMillis());
-        }
-        return all;
-    }
-
-    private static String encode(LogAttributes attributes) throws ServiceException {
+    public static String encode(LogAttributes attributes) throws ServiceException {
         String text = attributes.encode();
         if (text.length() > LogSeries.MAX_ATTRIBUTE_BYTES) {
             throw ServiceException.invalid("Kafka's settings and those for web hooks take " + text.length()
@@ -297,78 +246,13 @@ public final class LogCatalog {
         return text;
     }
 
-    /**
-     * Declares whether a series is a topic. A state that does not store topics yet keeps the declaration in the attributes, where the
-     * switch to a newer version finds it.
-     */
-    @ServiceInternal
-    public void declare(CallContext call, LogSeries series, boolean isTopic) throws ServiceException {
-        if (!replica.topics().areStored()) {
-            leader.requireStateVersion(StateVersion.TOPIC_DECLARATIONS);
-            configure(call, series, Map.of(), before -> before.withDeclared(isTopic));
-        }
-        if (replica.topics().areStored()) { // the state may have been upgraded in the meantime
-            LogInfo _ = change(
-                    call,
-                    ServiceOperation.ALTER,
-                    series,
-                    0,
-                    () -> leader.change(new Command.DeclareTopic(series, isTopic)));
-        }
-    }
-
-    @ServiceInternal
-    public void fence(CallContext call, LogSeries series, long epoch) throws ServiceException {
-        LogInfo _ = change(call, ServiceOperation.FENCE, series, 0, () -> {
-            leader.requireStateVersion(StateVersion.STORED_TOPICS);
-            return leader.change(new Command.FenceTopic(series, epoch));
-        });
-    }
-
-    public void delete(CallContext call, LogSeries series) throws ServiceException {
-        LogInfo _ = change(call, ServiceOperation.DELETE, series, 0, () -> removals.delete(call, series));
-    }
-
-    /** Removes the records of one log below an offset. */
-    public LogInfo trim(CallContext call, LogInfo log, long beforeOffset) throws ServiceException {
-        call.authorize(ServiceOperation.TRIM, log.name());
-        return audited(call, ServiceOperation.TRIM, log.name(), () -> removals.trim(call, log, beforeOffset));
-    }
-
-    /** Removes the records of each log of a series below its offset. If this fails, some of the logs may have been trimmed. */
-    @ServiceInternal
-    public void trim(CallContext call, LogSeries series, List<LogOffset> offsets) throws ServiceException {
-        LogInfo _ = change(call, ServiceOperation.TRIM, series, 0, () -> {
-            if (removals.sharesKeys(offsets)) {
-                return removals.trim(call, series, offsets);
-            }
-            if (offsets.size() == 1) {
-                return removals.trim(
-                        call, offsets.getFirst().log(), offsets.getFirst().offset());
-            }
-            List<LogOffset> due = offsets.stream()
-                    .filter(each -> each.offset() > each.log().startOffset())
-                    .toList();
-            for (int done = 0; done < due.size(); done += CONCURRENT_TRIMS) {
-                var trims = due.subList(done, Math.min(due.size(), done + CONCURRENT_TRIMS)).stream()
-                        .map(each -> leader.change(
-                                new Command.Trim(each.log().name(), each.log().id(), each.offset())))
-                        .toArray(CompletableFuture<?>[]::new);
-                try {
-                    wait.forChange(call, CompletableFuture.allOf(trims));
-                } catch (ServiceException e) {
-                    throw due.size() > 1 ? e.afterPartialChange() : e;
-                }
-            }
-            return CompletableFuture.completedFuture(offsets.getFirst().log());
-        });
-    }
-
     private CompletableFuture<LogInfo> add(Command command) throws ServiceException {
         return leader.apply(command).thenApply(result -> ((Result.Done) result).log());
     }
 
-    private LogInfo change(
+    /** Checks the permission on the logs of a series from a number on, and then submits and audits a change. */
+    @ServiceInternal
+    public LogInfo change(
             CallContext call,
             ServiceOperation operation,
             LogSeries series,
@@ -382,7 +266,8 @@ public final class LogCatalog {
         });
     }
 
-    private LogInfo audited(
+    @ServiceInternal
+    public LogInfo audited(
             CallContext call,
             ServiceOperation operation,
             String logs,

@@ -33,7 +33,7 @@ import java.util.function.LongFunction;
 import java.util.function.Predicate;
 
 /**
- * Creates, describes, lists, changes and deletes logs. A {@code logId} of {@link Command#ANY_LOG} matches every log of the name.
+ * Creates, describes, lists and compacts logs. A {@code logId} of {@link Command#ANY_LOG} matches every log of the name.
  * Thread-safe.
  */
 public final class LogOperations {
@@ -49,7 +49,6 @@ public final class LogOperations {
     private final BoundedWait wait;
     private final CallRunner calls;
     private final PartitionGuard guard;
-    private final LogRemovals removals;
 
     /**
      * Logs in the order of their names.
@@ -57,9 +56,6 @@ public final class LogOperations {
      * @param nextAfter the value of {@code after} for the next page; empty if there are no more logs
      */
     public record Listing(List<LogInfo> logs, Optional<String> nextAfter) {}
-
-    /** A log as a change has left it, and its description a moment later. */
-    public record Altered(LogInfo log, LogDescription description) {}
 
     public LogOperations(
             LogReplica replica,
@@ -76,7 +72,6 @@ public final class LogOperations {
         this.wait = wait;
         this.calls = calls;
         this.guard = guard;
-        this.removals = new LogRemovals(replica, leader, wait);
     }
 
     /** Creates a log. If it exists, returns the existing one if {@code ifAbsent}, and otherwise fails. */
@@ -236,76 +231,6 @@ public final class LogOperations {
         return found;
     }
 
-    /** Changes the given settings of a log, and keeps the others. */
-    public Altered alter(CallContext call, String name, long logId, Map<Setting, Long> settings)
-            throws ServiceException {
-        return calls.run(call, ServiceOperation.ALTER, name, () -> {
-            checkSettings(settings);
-            LogInfo log = change(
-                    call,
-                    name,
-                    new Command.Configure(0, name, logId, false, LogCatalog.supported(leader, replica, settings)));
-            return new Altered(log, descriptionAfterChange(name));
-        });
-    }
-
-    public LogInfo seal(CallContext call, String name, long logId) throws ServiceException {
-        return requireComplete(
-                calls.run(call, ServiceOperation.SEAL, name, () -> change(call, name, new Command.Seal(name, logId))));
-    }
-
-    public LogInfo trim(CallContext call, String name, long logId, long beforeOffset) throws ServiceException {
-        return calls.run(call, ServiceOperation.TRIM, name, () -> {
-            ArgumentChecks.checkOffset(beforeOffset);
-            LogInfo log = lookup.atLeader(call, name, logId);
-            lookup.requireReadable(call, log, beforeOffset);
-            return wait.forChange(call, removals.trim(call, log, beforeOffset));
-        });
-    }
-
-    /** Raises the writer epoch of a log, so that appends with a lower one fail. */
-    public LogInfo fence(CallContext call, String name, long logId, long writerEpoch) throws ServiceException {
-        LogInfo log = calls.run(call, ServiceOperation.FENCE, name, () -> {
-            checkEpoch(writerEpoch);
-            return change(call, name, new Command.Fence(name, logId, writerEpoch));
-        });
-        return name.startsWith(ServiceOperation.INTERNAL_PREFIX) ? log : requireComplete(log);
-    }
-
-    public static void checkEpoch(long writerEpoch) throws ServiceException {
-        if (writerEpoch < 1) {
-            throw ServiceException.invalid(
-                    "the writer epoch is " + Long.toUnsignedString(writerEpoch) + "; expected 1 to " + Long.MAX_VALUE);
-        }
-    }
-
-    /**
-     * Throws if an open transaction still hides records of the log. After a seal or a fence, callers expect to read everything that earlier
-     * writers have appended, so clients repeat the call until this check passes.
-     */
-    @ServiceInternal
-    public LogInfo requireComplete(LogInfo log) throws ServiceException {
-        long stable = replica.stableOffset(log);
-        if (stable < log.endOffset()) {
-            throw new ServiceException.Plain(
-                    Code.OVERLOADED,
-                    "the change has been applied, but " + LogLookup.hidden(log, stable)
-                            + "; repeat the call until the transaction has ended",
-                    true);
-        }
-        return log;
-    }
-
-    /** Deletes a log. Of several partitions of a topic, only the last can be deleted, and only with {@code force}. */
-    public void delete(CallContext call, String name, long logId, boolean force) throws ServiceException {
-        LogInfo _ = calls.run(call, ServiceOperation.DELETE, name, () -> {
-            ArgumentChecks.checkLogName(name);
-            LogInfo log = lookup.atLeader(call, name, logId);
-            guard.checkDeletion(call.caller(), name, force);
-            return wait.forChange(call, removals.delete(call, log));
-        });
-    }
-
     /** Compacts a log by key, up to its current end. */
     public LogDescription compact(CallContext call, String name, long logId) throws ServiceException {
         return calls.run(call, ServiceOperation.COMPACT, name, () -> {
@@ -337,7 +262,9 @@ public final class LogOperations {
         };
     }
 
-    private LogInfo change(CallContext call, String name, Command command) throws ServiceException {
+    /** Applies a command on one log. Checks no permission. */
+    @ServiceInternal
+    public LogInfo change(CallContext call, String name, Command command) throws ServiceException {
         ArgumentChecks.checkLogName(name);
         leader.requireLeader();
         try {
@@ -382,7 +309,8 @@ public final class LogOperations {
                 replica.logs().restoredEndOffset(log.id()));
     }
 
-    private LogDescription descriptionAfterChange(String name) throws ServiceException {
+    @ServiceInternal
+    public LogDescription descriptionAfterChange(String name) throws ServiceException {
         try {
             return description(name);
         } catch (ServiceException e) {

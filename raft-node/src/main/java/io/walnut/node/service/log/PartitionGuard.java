@@ -147,7 +147,7 @@ public final class PartitionGuard {
      *
      * @param force allows deleting the last partition, which leaves no hole
      */
-    void checkDeletion(Caller caller, String name, boolean force) throws ServiceException {
+    public void checkDeletion(Caller caller, String name, boolean force) throws ServiceException {
         checkNoGain(caller, "deleting '" + name + "'", name, 0);
         int number = LogName.partitionNumber(name);
         if (number < 0 || !isDeclared(LogName.parent(name))) {

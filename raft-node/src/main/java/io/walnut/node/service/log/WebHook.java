@@ -33,7 +33,7 @@ public record WebHook(Map<Field, String> values) {
     public static final String PATH = ":path";
 
     /** Stripe and PayPal repeat a delivery for three days, which is longer than the default window of a log. */
-    static final Duration IDEMPOTENCY_WINDOW = Duration.ofDays(7);
+    public static final Duration IDEMPOTENCY_WINDOW = Duration.ofDays(7);
 
     private static final int MAX_LENGTH = 512;
     private static final Pattern HEADER_NAME = Pattern.compile("[a-z0-9][a-z0-9._-]*");
@@ -102,7 +102,7 @@ public record WebHook(Map<Field, String> values) {
     }
 
     /** Returns the version of the state from which every member applies these settings. */
-    int stateVersion() {
+    public int stateVersion() {
         boolean newer = !get(Field.CHALLENGE).isEmpty()
                 || !get(Field.RESPONSE).isEmpty()
                 || Stream.of(Field.values())

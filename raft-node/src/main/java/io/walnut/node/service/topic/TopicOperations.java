@@ -1,29 +1,26 @@
 package io.walnut.node.service.topic;
 
-import io.walnut.node.service.append.TopicRouter;
 import io.walnut.node.service.call.ArgumentChecks;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.CallRunner;
 import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.RequestMemory;
 import io.walnut.node.service.call.ServiceException;
+import io.walnut.node.service.call.ServiceInternal;
 import io.walnut.node.service.call.ServiceOperation;
 import io.walnut.node.service.log.LogCatalog;
 import io.walnut.node.service.log.LogLookup;
 import io.walnut.node.service.log.LogOffset;
 import io.walnut.node.service.log.LogOperations;
 import io.walnut.node.service.log.OffsetSpec;
-import io.walnut.node.service.log.PartitionGuard;
 import io.walnut.node.service.log.TopicName;
 import io.walnut.node.service.log.TopicPosition;
 import io.walnut.node.service.log.WebHook;
-import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.Boundaries;
 import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.LogInfo;
-import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
@@ -43,19 +40,17 @@ import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
 /**
- * Manages topics. Unless a method says otherwise, it also takes the name of a single log, and needs its permission on every partition.
- * {@link TopicRouter} appends and gets records, and {@code TopicScan} reads them. Thread-safe.
+ * Creates, grows, describes and lists topics. Unless a method says otherwise, it also takes the name of a single log, and needs its permission on every partition.
+ * {@code TopicRouter} appends records, and {@code TopicScan} reads them. Thread-safe.
  */
 public final class TopicOperations {
     private static final int LOGS_PER_PAGE = 5_000;
 
     private final LogReplica replica;
-    private final LogLeader leader;
     private final LogCatalog catalog;
     private final LogOperations logs;
     private final LogLookup lookup;
     private final CallRunner calls;
-    private final PartitionGuard guard;
 
     /** What a name stands for, as far as the caller may see it: a log, partitions, or both. */
     public record Resolved(Optional<LogInfo> log, int partitions, boolean compacted) {}
@@ -77,20 +72,12 @@ public final class TopicOperations {
     public record FoundBoundaries(int size, long last, List<BoundariesAfter> partitions, boolean partial) {}
 
     public TopicOperations(
-            LogReplica replica,
-            LogLeader leader,
-            LogCatalog catalog,
-            LogOperations logs,
-            LogLookup lookup,
-            CallRunner calls,
-            PartitionGuard guard) {
+            LogReplica replica, LogCatalog catalog, LogOperations logs, LogLookup lookup, CallRunner calls) {
         this.replica = replica;
-        this.leader = leader;
         this.catalog = catalog;
         this.logs = logs;
         this.lookup = lookup;
         this.calls = calls;
-        this.guard = guard;
     }
 
     /** Creates all partitions or none. Also succeeds if an earlier attempt with the same {@code requestId}, other than 0, has done so. */
@@ -157,7 +144,8 @@ public final class TopicOperations {
         return lookup.resolve(call, name, consistency);
     }
 
-    private LogSeries findAtLeader(CallContext call, ServiceOperation operation, TopicName name)
+    @ServiceInternal
+    public LogSeries findAtLeader(CallContext call, ServiceOperation operation, TopicName name)
             throws ServiceException {
         admit(call, operation, name);
         return lookup.resolveAtLeader(call, name);
@@ -237,19 +225,6 @@ public final class TopicOperations {
                 .allMatch(number -> call.may(ServiceOperation.DESCRIBE, topic + "/" + number));
     }
 
-    /** Changes the given settings of all partitions at once, and keeps the others. */
-    public void alter(CallContext call, TopicName name, Map<Setting, Long> settings, WebHook webHook)
-            throws ServiceException {
-        LogSeries series = findAtLeader(call, ServiceOperation.ALTER, name);
-        LogCatalog.authorize(call, ServiceOperation.ALTER, series, 0);
-        LogOperations.checkSettings(settings);
-        WebHook checked = webHook.normalized();
-        if (checked.values().values().stream().anyMatch(value -> !value.isEmpty())) {
-            leader.requireStateVersion(StateVersion.WEB_HOOKS);
-        }
-        catalog.configure(call, series, settings, checked::applyTo);
-    }
-
     /** Adds partitions, until the topic has {@code count}. Succeeds if it has that many already. */
     public void grow(CallContext call, TopicName name, int count) throws ServiceException {
         // The permission to create is needed only on the new partitions. An ACL grants it through 'alter'.
@@ -315,69 +290,6 @@ public final class TopicOperations {
                 : replica.find(log).map(LogInfo::startOffset).orElse(Long.MAX_VALUE);
     }
 
-    /** Raises the writer epoch of a log, or of all partitions at once. */
-    public void fence(CallContext call, TopicName name, long epoch) throws ServiceException {
-        LogSeries series = findAtLeader(call, ServiceOperation.FENCE, name);
-        if (series.count() == 0) {
-            LogInfo _ = logs.fence(call, series.name(), series.firstLogId(), epoch);
-            return;
-        }
-        LogOperations.checkEpoch(epoch);
-        catalog.fence(call, series, epoch);
-        // The fence has been applied, so a permission that is revoked now must not make the call fail.
-        for (int number = 0; number < series.count(); number++) {
-            LogInfo _ = logs.requireComplete(lookup.log(series, number));
-        }
-    }
-
-    /**
-     * Declares whether numbered logs form a topic. If they do not, they can have gaps and be deleted one by one, and they share no settings
-     * or writer epoch.
-     */
-    public void declare(CallContext call, String name, boolean isTopic) throws ServiceException {
-        LogSeries series;
-        try {
-            series = findAtLeader(call, ServiceOperation.ALTER, new TopicName(name, true, Command.ANY_LOG));
-        } catch (ServiceException e) {
-            throw e.code() == ServiceException.Code.LOG_NOT_FOUND
-                    ? ServiceException.of(
-                            e.code(),
-                            "there is no log '" + first(name) + "'; expected logs that are numbered from 0 on")
-                    : e;
-        }
-        if (series.count() == 0) {
-            throw ServiceException.refused("'" + name + "' is a single log, and there is no log '" + first(name)
-                    + "'; expected the name that numbered logs have in common, without a number");
-        }
-        requireOrdinary(series);
-        if (isTopic
-                && replica.topics()
-                        .find(name)
-                        .filter(topic -> topic.state().declared())
-                        .isEmpty()) {
-            requireNoGap(call, series);
-        }
-        catalog.declare(call, series, isTopic);
-    }
-
-    /** Throws if the numbers of the logs have a gap. The topic would omit the logs after the gap, and could not grow up to them. */
-    private void requireNoGap(CallContext call, LogSeries series) throws ServiceException {
-        String prefix = series.name() + "/";
-        for (List<LogInfo> page = replica.list(prefix, "", LOGS_PER_PAGE);
-                !page.isEmpty();
-                page = replica.list(prefix, page.getLast().name(), LOGS_PER_PAGE)) {
-            for (LogInfo log : page) {
-                if (LogName.partitionNumber(log.name()) > series.count()
-                        && LogName.parent(log.name()).equals(series.name())
-                        && call.may(ServiceOperation.DESCRIBE, log.name())) {
-                    throw ServiceException.refused(
-                            "there is a log '" + log.name() + "', but no log '" + prefix + series.count()
-                                    + "'; a topic has no holes, so first create the missing logs, or delete those after them");
-                }
-            }
-        }
-    }
-
     /** A part of {@link #numbered}. */
     public record Numbered(List<KnownTopic> topics, Optional<String> nextAfter) {}
 
@@ -405,45 +317,13 @@ public final class TopicOperations {
         }
     }
 
-    /** Removes the records before an offset from each partition. */
-    public void trim(CallContext call, TopicName name, OffsetSpec before) throws ServiceException {
-        LogSeries series = findAtLeader(call, ServiceOperation.TRIM, name);
-        requireOrdinary(series);
-        List<LogOffset> offsets = offsets(call, ServiceOperation.TRIM, series, before, Consistency.COMMITTED);
-        for (LogOffset each : offsets) {
-            lookup.requireReadable(call, each.log(), each.offset());
-        }
-        catalog.trim(call, series, offsets);
-    }
-
-    /** Deletes a log, or all partitions of a topic at once. Refuses numbered logs that were created one by one. */
-    public void delete(CallContext call, TopicName name) throws ServiceException {
-        LogSeries series = findAtLeader(call, ServiceOperation.DELETE, name);
-        requireOrdinary(series);
-        if (series.count() == 0) {
-            logs.delete(call, series.name(), series.firstLogId(), false);
-        } else {
-            guard.checkDeletion(series);
-            catalog.delete(call, series);
-        }
-    }
-
-    private static void requireOrdinary(LogSeries series) throws ServiceException {
+    @ServiceInternal
+    public static void requireOrdinary(LogSeries series) throws ServiceException {
         if (series.logName(0).startsWith(ServiceOperation.INTERNAL_PREFIX)) {
             throw ServiceException.refused(
                     "'" + series.name()
                             + "' holds state of the Kafka port, which would be lost; to delete a consumer group, run 'walnut group rm'");
         }
-    }
-
-    /** Deletes the logs {@code name/0}, {@code name/1} and so on at once, however they were created. */
-    public void deletePartitions(CallContext call, String name, long firstLogId) throws ServiceException {
-        call.authorize(ServiceOperation.DELETE, first(name));
-        catalog.admit(call);
-        LogInfo first = lookup.atLeader(call, first(name), firstLogId);
-        catalog.delete(
-                call,
-                new LogSeries(name, first.id(), Math.max(1, catalog.names().count(name))));
     }
 
     /** Returns an offset in each log of a series that {@link #find} has returned. May read index files. */

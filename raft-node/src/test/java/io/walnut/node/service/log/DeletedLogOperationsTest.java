@@ -61,7 +61,7 @@ class DeletedLogOperationsTest {
     }
 
     private static void delete(String name) throws ServiceException {
-        service.logs().delete(CALL, name, Command.ANY_LOG, false);
+        service.deletes().delete(CALL, name, Command.ANY_LOG, false);
     }
 
     private static void undelete(LogInfo log, String name) throws ServiceException {

@@ -22,7 +22,7 @@ class LogLookupTest {
                     .create(CALL, "a", Map.of(Setting.COMPACT_BY_KEY, 1L), false)
                     .log();
             LogLookup.requireKeyIndex(group.replica, log);
-            service.logs().delete(CALL, "a", log.id(), false);
+            service.deletes().delete(CALL, "a", log.id(), false);
             assertThatThrownBy(() -> LogLookup.requireKeyIndex(group.replica, log))
                     .isInstanceOfSatisfying(
                             ServiceException.class,

@@ -40,7 +40,7 @@ class PartitionGuardTest {
     }
 
     private static void delete(String name) throws ServiceException {
-        member.service.logs().delete(CALL, name, Command.ANY_LOG, false);
+        member.service.deletes().delete(CALL, name, Command.ANY_LOG, false);
     }
 
     @Test
@@ -94,9 +94,9 @@ class PartitionGuardTest {
         for (String name : List.of("grown/0", "grown/1", "grown/2", "old/0", "old/1", "old/2")) {
             assertThatThrownBy(() -> delete(name)).hasMessageContaining("is a partition");
         }
-        assertThatThrownBy(() -> member.service.logs().delete(CALL, "old/1", Command.ANY_LOG, true))
+        assertThatThrownBy(() -> member.service.deletes().delete(CALL, "old/1", Command.ANY_LOG, true))
                 .hasMessageContaining("is a partition");
-        member.service.logs().delete(CALL, "old/2", Command.ANY_LOG, true);
+        member.service.deletes().delete(CALL, "old/2", Command.ANY_LOG, true);
         assertThat(member.service.catalog().names().count("old")).isEqualTo(2);
     }
 

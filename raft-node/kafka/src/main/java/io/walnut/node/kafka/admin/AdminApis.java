@@ -42,7 +42,7 @@ public final class AdminApis {
     public AdminApis(NodeService service, ForwardedCalls forwarded, Topics topics, Brokers brokers, NodeConfig config) {
         LogCatalog logs = service.catalog();
         var access = new TopicAccess(topics);
-        var dynamic = new DynamicConfigs(logs);
+        var dynamic = new DynamicConfigs(service);
         var schemas = ConfigSchemas.of(config);
         this.leader = new LeaderDispatch(logs, brokers, forwarded);
         this.metadata = new MetadataApi(
@@ -50,15 +50,16 @@ public final class AdminApis {
         this.cluster = new ClusterInfoApi(logs, topics, brokers, config.dataDir());
         this.changes = new TopicChangeApi(
                 logs,
+                service.deletes(),
                 topics,
                 access,
                 brokers,
                 dynamic,
                 schemas.topic(),
                 config.kafka().partitions());
-        this.records = new DeleteRecordsApi(logs, topics, brokers);
+        this.records = new DeleteRecordsApi(logs, service.trims(), topics, brokers);
         this.describeConfigs = new DescribeConfigsApi(logs, access, dynamic, schemas);
-        this.alterConfigs = new AlterConfigsApi(logs, topics, access, dynamic, schemas);
+        this.alterConfigs = new AlterConfigsApi(logs, service.alters(), topics, access, dynamic, schemas);
         this.reassignments = new ReassignmentApi(logs, access, alterConfigs);
         this.acls = new AclApi(service.access());
         this.users = new ScramApi(service.access());

@@ -7,6 +7,7 @@ import io.walnut.node.security.Scope;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.change.AlterOperations;
 import io.walnut.node.service.log.LogCatalog;
 import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.StateVersion;
@@ -42,6 +43,7 @@ final class AlterConfigsApi {
     private static final int LOCKS = 64;
 
     private final LogCatalog logs;
+    private final AlterOperations alters;
     private final Topics topics;
     private final TopicAccess access;
     private final DynamicConfigs dynamic;
@@ -60,8 +62,15 @@ final class AlterConfigsApi {
     /** @param replace whether the settings without an edit return to their defaults */
     private record Alteration(byte type, String name, List<Edit> edits, boolean replace, boolean validateOnly) {}
 
-    AlterConfigsApi(LogCatalog logs, Topics topics, TopicAccess access, DynamicConfigs dynamic, ConfigSchemas schemas) {
+    AlterConfigsApi(
+            LogCatalog logs,
+            AlterOperations alters,
+            Topics topics,
+            TopicAccess access,
+            DynamicConfigs dynamic,
+            ConfigSchemas schemas) {
         this.logs = logs;
+        this.alters = alters;
         this.topics = topics;
         this.access = access;
         this.dynamic = dynamic;
@@ -192,7 +201,7 @@ final class AlterConfigsApi {
             TopicDeclaration after = change.apply(before);
             LogAttributes.Kafka attributes = after.toAttributes(logs.stateVersion());
             if (!validateOnly) {
-                logs.configure(
+                alters.alter(
                         call.withRequest(() -> new TreeMap<>(attributes.configs()).toString()),
                         series,
                         TopicConfigs.changes(before.effective(), after.effective(), named),

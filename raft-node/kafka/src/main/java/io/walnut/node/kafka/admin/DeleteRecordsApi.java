@@ -7,6 +7,7 @@ import io.walnut.node.kafka.wire.KafkaRequest;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.change.TrimOperations;
 import io.walnut.node.service.log.LogCatalog;
 import io.walnut.wal.logs.LogInfo;
 import java.util.LinkedHashMap;
@@ -23,11 +24,13 @@ import org.apache.kafka.common.requests.DeleteRecordsResponse;
 /** Trims partitions, at the leader. Thread-safe. */
 final class DeleteRecordsApi {
     private final LogCatalog logs;
+    private final TrimOperations trims;
     private final Topics topics;
     private final Brokers brokers;
 
-    DeleteRecordsApi(LogCatalog logs, Topics topics, Brokers brokers) {
+    DeleteRecordsApi(LogCatalog logs, TrimOperations trims, Topics topics, Brokers brokers) {
         this.logs = logs;
+        this.trims = trims;
         this.topics = topics;
         this.brokers = brokers;
     }
@@ -83,7 +86,7 @@ final class DeleteRecordsApi {
         }
         return before <= log.startOffset()
                 ? log.startOffset()
-                : logs.trim(call.withRequest(() -> "before_offset=" + before), log, before)
+                : trims.trim(call.withRequest(() -> "before_offset=" + before), log, before)
                         .startOffset();
     }
 }

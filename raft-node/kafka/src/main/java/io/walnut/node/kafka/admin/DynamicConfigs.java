@@ -1,6 +1,7 @@
 package io.walnut.node.kafka.admin;
 
 import io.walnut.node.kafka.topic.Topics;
+import io.walnut.node.service.NodeService;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.log.LogCatalog;
@@ -27,6 +28,7 @@ public final class DynamicConfigs {
     /** Kafka's name for the defaults of all brokers. */
     static final ConfigResource ALL_BROKERS = new ConfigResource(ConfigResource.Type.BROKER, "");
 
+    private final NodeService service;
     private final LogCatalog logs;
 
     /**
@@ -35,8 +37,9 @@ public final class DynamicConfigs {
      */
     private final ReadWriteLock topicChanges = new ReentrantReadWriteLock();
 
-    public DynamicConfigs(LogCatalog logs) {
-        this.logs = logs;
+    public DynamicConfigs(NodeService service) {
+        this.service = service;
+        this.logs = service.catalog();
     }
 
     /** Returns the changed settings of a consumer group, as this node has applied them. Does not block. */
@@ -97,9 +100,9 @@ public final class DynamicConfigs {
                 LogInfo _ = logs.create(call, series.name(), 1, Map.of(), LogAttributes.NONE.withKafka(attributes));
             }
         } else if (attributes.configs().isEmpty()) {
-            logs.delete(call, series);
+            service.deletes().delete(call, series);
         } else {
-            logs.configure(call, series, Map.of(), attributes);
+            service.alters().alter(call, series, Map.of(), attributes);
         }
     }
 

@@ -6,6 +6,7 @@ import io.walnut.node.kafka.topic.Topics;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.change.DeleteOperations;
 import io.walnut.node.service.log.LogCatalog;
 import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.LogInfo;
@@ -45,6 +46,7 @@ import org.apache.kafka.common.requests.DescribeConfigsResponse.ConfigSource;
 /** Creates topics, adds partitions and deletes topics, at the leader. Each topic changes in one Raft entry. Thread-safe. */
 final class TopicChangeApi {
     private final LogCatalog logs;
+    private final DeleteOperations deletes;
     private final Topics topics;
     private final TopicAccess access;
     private final Brokers brokers;
@@ -57,6 +59,7 @@ final class TopicChangeApi {
 
     TopicChangeApi(
             LogCatalog logs,
+            DeleteOperations deletes,
             Topics topics,
             TopicAccess access,
             Brokers brokers,
@@ -64,6 +67,7 @@ final class TopicChangeApi {
             ConfigSchema schema,
             int defaultPartitions) {
         this.logs = logs;
+        this.deletes = deletes;
         this.topics = topics;
         this.access = access;
         this.brokers = brokers;
@@ -228,7 +232,7 @@ final class TopicChangeApi {
         }
         Topic topic = asked.name() == null ? access.require(call, asked.topicId()) : access.require(call, asked.name());
         result.setName(topic.name());
-        logs.delete(call.withRequest(() -> "partitions=" + topic.partitions()), topic.series());
+        deletes.delete(call.withRequest(() -> "partitions=" + topic.partitions()), topic.series());
         result.setTopicId(topic.id());
     }
 

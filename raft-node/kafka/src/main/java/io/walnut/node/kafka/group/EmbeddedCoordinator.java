@@ -87,7 +87,7 @@ final class EmbeddedCoordinator implements AutoCloseable {
         this.cursors = new CursorCopy(service, topics, lifetime, heap, log.maxBatchBytes());
         this.loader = new GroupLogLoader(log, topics, pending, this::loaded);
         this.writer = new GroupLogWriter(log, heap, pending, this::committed, lifetime::end);
-        this.settings = new DynamicConfigs(service.catalog());
+        this.settings = new DynamicConfigs(service);
         this.startedWith = settings.ofCoordinators().ofGroups();
         this.config = configure(startedWith);
         this.kafka = start(loader, writer, config, settings, new ShareState(service, topics, settings), metrics);

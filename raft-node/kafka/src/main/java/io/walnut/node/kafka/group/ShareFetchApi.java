@@ -48,7 +48,7 @@ final class ShareFetchApi {
         this.service = service;
         this.topics = topics;
         this.access = access;
-        this.configs = new DynamicConfigs(service.catalog());
+        this.configs = new DynamicConfigs(service);
     }
 
     void addTo(Apis apis) {

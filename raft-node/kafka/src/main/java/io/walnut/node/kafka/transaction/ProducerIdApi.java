@@ -29,7 +29,7 @@ public final class ProducerIdApi {
 
     public ProducerIdApi(NodeService service) {
         this.transactions = service.transactions();
-        this.settings = new DynamicConfigs(service.catalog());
+        this.settings = new DynamicConfigs(service);
         this.random = service.environment().random();
     }
 

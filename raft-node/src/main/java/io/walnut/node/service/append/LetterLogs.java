@@ -1,9 +1,11 @@
-package io.walnut.node.service.log;
+package io.walnut.node.service.append;
 
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceInternal;
 import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.change.AlterOperations;
+import io.walnut.node.service.log.LogCatalog;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.QueueInfo;
@@ -33,6 +35,7 @@ public final class LetterLogs {
 
     private final LogReplica replica;
     private final LogCatalog catalog;
+    private final AlterOperations alters;
 
     /**
      * The dead letters of a group.
@@ -42,7 +45,8 @@ public final class LetterLogs {
      */
     public record Letters(List<String> logs, long toReplay) {}
 
-    public LetterLogs(LogReplica replica, LogCatalog catalog) {
+    public LetterLogs(LogReplica replica, LogCatalog catalog, AlterOperations alters) {
+        this.alters = alters;
         this.replica = replica;
         this.catalog = catalog;
     }
@@ -59,7 +63,7 @@ public final class LetterLogs {
             return;
         }
         try {
-            catalog.configure(
+            alters.alter(
                     call.authorizedFor(ServiceOperation.LEASE_CURSOR, roster.name()),
                     new LogSeries(roster.name(), roster.id(), 0),
                     Map.of(),

@@ -1,16 +1,20 @@
-package io.walnut.node.service.log;
+package io.walnut.node.service.change;
 
-import com.google.common.base.Throwables;
 import io.walnut.node.batch.RecordPage;
-import io.walnut.node.read.ArchiveUnavailableException;
-import io.walnut.node.read.LogDeletedException;
 import io.walnut.node.read.PageReader;
+import io.walnut.node.service.call.ArgumentChecks;
 import io.walnut.node.service.call.BoundedWait;
 import io.walnut.node.service.call.CallContext;
+import io.walnut.node.service.call.CallRunner;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.log.LogCatalog;
+import io.walnut.node.service.log.LogLookup;
+import io.walnut.node.service.log.PartitionGuard;
+import io.walnut.node.service.log.TopicName;
 import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
+import io.walnut.node.service.topic.TopicOperations;
 import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
@@ -19,54 +23,92 @@ import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.state.CursorState;
 import io.walnut.wal.record.BatchView;
-import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeoutException;
 import java.util.function.ToLongFunction;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
-/** Submits trims and deletions, after marking the values that they would uncover in a compacted topic. Used at the leader. Thread-safe. */
-record LogRemovals(LogReplica replica, LogLeader leader, BoundedWait waits) {
+/** Deletes logs and topics. {@code DeletedLogOperations} brings them back. Thread-safe. */
+public final class DeleteOperations {
     private static final long PAGE_BYTES = 1 << 20;
 
-    CompletableFuture<LogInfo> trim(CallContext call, LogInfo log, long beforeOffset) throws ServiceException {
-        prepare(call, log.name(), Map.of(log.id(), beforeOffset));
-        return leader.change(new Command.Trim(log.name(), log.id(), beforeOffset));
+    private final LogReplica replica;
+    private final LogLeader leader;
+    private final LogLookup lookup;
+    private final LogCatalog catalog;
+    private final TopicOperations topics;
+    private final PartitionGuard guard;
+    private final SupersedingMarks marks;
+    private final BoundedWait wait;
+    private final CallRunner calls;
+
+    public DeleteOperations(
+            LogReplica replica,
+            LogLeader leader,
+            LogLookup lookup,
+            LogCatalog catalog,
+            TopicOperations topics,
+            PartitionGuard guard,
+            SupersedingMarks marks,
+            BoundedWait wait,
+            CallRunner calls) {
+        this.replica = replica;
+        this.leader = leader;
+        this.lookup = lookup;
+        this.catalog = catalog;
+        this.topics = topics;
+        this.guard = guard;
+        this.marks = marks;
+        this.wait = wait;
+        this.calls = calls;
     }
 
-    /** Returns whether the partitions must be trimmed with one command. */
-    boolean sharesKeys(List<LogOffset> partitions) {
-        return partitions.size() > 1
-                && partitions.stream()
-                        .anyMatch(
-                                each -> replica.trims().topicOf(each.log().id()).isPresent());
+    /** Deletes a log. Of several partitions of a topic, only the last can be deleted, and only with {@code force}. */
+    public void delete(CallContext call, String name, long logId, boolean force) throws ServiceException {
+        LogInfo _ = calls.run(call, ServiceOperation.DELETE, name, () -> {
+            ArgumentChecks.checkLogName(name);
+            LogInfo log = lookup.atLeader(call, name, logId);
+            guard.checkDeletion(call.caller(), name, force);
+            return wait.forChange(call, submit(call, log));
+        });
     }
 
-    CompletableFuture<LogInfo> trim(CallContext call, LogSeries series, List<LogOffset> offsets)
-            throws ServiceException {
-        prepare(
-                call,
-                series.name(),
-                offsets.stream().collect(Collectors.toMap(each -> each.log().id(), LogOffset::offset)));
-        return leader.change(new Command.TrimSeries(
-                series, offsets.stream().map(LogOffset::offset).toList()));
+    /** Deletes a log, or all partitions of a topic at once. Refuses numbered logs that were created one by one. */
+    public void delete(CallContext call, TopicName name) throws ServiceException {
+        LogSeries series = topics.findAtLeader(call, ServiceOperation.DELETE, name);
+        TopicOperations.requireOrdinary(series);
+        if (series.count() == 0) {
+            delete(call, series.name(), series.firstLogId(), false);
+        } else {
+            guard.checkDeletion(series);
+            delete(call, series);
+        }
+    }
+
+    /** Deletes the logs {@code name/0}, {@code name/1} and so on at once, however they were created. */
+    public void deletePartitions(CallContext call, String name, long firstLogId) throws ServiceException {
+        call.authorize(ServiceOperation.DELETE, name + "/0");
+        catalog.admit(call);
+        LogInfo first = lookup.atLeader(call, name + "/0", firstLogId);
+        delete(call, new LogSeries(name, first.id(), Math.max(1, catalog.names().count(name))));
+    }
+
+    /** Deletes a log or a topic for a request that has been {@linkplain LogCatalog#admit admitted}. */
+    public void delete(CallContext call, LogSeries series) throws ServiceException {
+        LogInfo _ = catalog.change(call, ServiceOperation.DELETE, series, 0, () -> submit(call, series));
     }
 
     /** Deletes a single log, or the last partition of a topic. */
-    CompletableFuture<LogInfo> delete(CallContext call, LogInfo log) throws ServiceException {
+    private CompletableFuture<LogInfo> submit(CallContext call, LogInfo log) throws ServiceException {
         var series = new LogSeries(log.name(), log.id(), 0);
         Optional<KnownTopic> topic = replica.trims().topicOf(log.id());
         if (topic.isPresent()) {
             requireNoUnreadDelete(call, topic.get(), log);
-            prepare(call, log.name(), Map.of(log.id(), log.endOffset()));
+            marks.prepare(call, log.name(), Map.of(log.id(), log.endOffset()));
             return leader.change(new Command.SoftDelete(leader.nowMs(), series, log.endOffset()));
         }
         return leader.change(
@@ -75,11 +117,11 @@ record LogRemovals(LogReplica replica, LogLeader leader, BoundedWait waits) {
                         : new Command.Delete(log.name(), log.id()));
     }
 
-    CompletableFuture<LogInfo> delete(CallContext call, LogSeries series) throws ServiceException {
+    private CompletableFuture<LogInfo> submit(CallContext call, LogSeries series) throws ServiceException {
         Optional<LogInfo> single =
                 replica.find(series.name()).filter(log -> series.count() == 0 && log.id() == series.firstLogId());
         if (single.isPresent()) {
-            return delete(call, single.get());
+            return submit(call, single.get());
         }
         return leader.change(
                 isRecoverable(series)
@@ -110,7 +152,7 @@ record LogRemovals(LogReplica replica, LogLeader leader, BoundedWait waits) {
             return;
         }
         long at = offset.applyAsLong(slowest.getKey());
-        if (mayHaveDelete(partition, at, waits.lookupDeadlineNanos(call))) {
+        if (mayHaveDelete(partition, at, wait.lookupDeadlineNanos(call))) {
             String group =
                     call.may(ServiceOperation.DESCRIBE, slowest.getValue().name()) ? slowest.getKey() : "GROUP";
             throw ServiceException.refused("group '" + group + "' is at offset " + at + " of '" + partition.name()
@@ -154,32 +196,5 @@ record LogRemovals(LogReplica replica, LogLeader leader, BoundedWait waits) {
                                 .flatMap(Optional::stream)
                                 .anyMatch(log -> !replica.archived(log.id()).isEmpty()))
                         > 0;
-    }
-
-    private void prepare(CallContext call, String name, Map<Long, Long> trims) throws ServiceException {
-        Duration patience = Duration.ofNanos(
-                waits.lookupDeadlineNanos(call) - replica.environment().nanoTime());
-        try {
-            replica.trims().prepare(trims, patience, command -> {
-                LogInfo _ = waits.forChange(call, leader.change(command));
-            });
-        } catch (TimeoutException e) {
-            throw ServiceException.unavailable("the keys of '" + name
-                    + "' are still being looked up in the other partitions: " + e.getMessage() + "; try again");
-        } catch (LogDeletedException e) {
-            throw ServiceException.unavailable("a partition of '" + name + "' was deleted meanwhile; try again");
-        } catch (IOException | UncheckedIOException e) {
-            if (Throwables.getCausalChain(e).stream()
-                            .filter(ArchiveUnavailableException.class::isInstance)
-                            .findFirst()
-                            .orElse(null)
-                    instanceof ArchiveUnavailableException cause) {
-                throw ServiceException.archiveUnavailable(
-                        "a record that is needed to remove the keys of '" + name + "'", cause);
-            }
-            throw ServiceException.of(
-                    ServiceException.Code.NODE_FAILED,
-                    "cannot look up the keys of '" + name + "' in the other partitions: " + e.getMessage());
-        }
     }
 }
