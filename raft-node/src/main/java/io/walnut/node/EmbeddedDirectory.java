@@ -3,7 +3,7 @@ package io.walnut.node;
 import io.walnut.client.Walnut;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.raft.vote.GroupKind;
+import io.walnut.node.raft.vote.RaftGroupKind;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,11 +28,11 @@ public final class EmbeddedDirectory {
             }
         }
         Map<String, String> keys = new HashMap<>(settings);
-        keys.put("node.id", GroupKind.EMBEDDED_MEMBER);
+        keys.put("node.id", RaftGroupKind.EMBEDDED_MEMBER);
         keys.put("node.bind-host", "127.0.0.1");
         keys.put("node.data-dir", directory.toAbsolutePath().toString());
-        keys.put("cluster.id", GroupKind.EMBEDDED_ID.toString());
-        keys.put("cluster.peers", GroupKind.EMBEDDED_MEMBER + "=127.0.0.1:7421:7420"); // required, but never used
+        keys.put("cluster.id", RaftGroupKind.EMBEDDED_ID.toString());
+        keys.put("cluster.peers", RaftGroupKind.EMBEDDED_MEMBER + "=127.0.0.1:7421:7420"); // required, but never used
         return NodeConfig.load(null, Map.of(), keys);
     }
 
@@ -52,7 +52,7 @@ public final class EmbeddedDirectory {
     public static IOException failure(StartException refusal) {
         return new IOException(
                 String.valueOf(refusal.getMessage())
-                        .replace("node " + GroupKind.EMBEDDED_MEMBER + " cannot start: ", "")
+                        .replace("node " + RaftGroupKind.EMBEDDED_MEMBER + " cannot start: ", "")
                         .replace(
                                 "another process (pid "
                                         + ProcessHandle.current().pid() + "); stop that process",

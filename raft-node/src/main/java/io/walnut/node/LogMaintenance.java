@@ -11,7 +11,7 @@ import io.walnut.node.read.PageReader;
 import io.walnut.node.retention.ProducerExpiry;
 import io.walnut.node.retention.RetentionScheduler;
 import io.walnut.node.service.call.ServiceException;
-import io.walnut.node.service.raft.GroupLeader;
+import io.walnut.node.service.raft.RaftLeader;
 import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
@@ -32,7 +32,7 @@ final class LogMaintenance implements AutoCloseable {
     private static final Duration INTERVAL = Duration.ofMillis(250);
 
     private final RaftMember group;
-    private final GroupLeader leader;
+    private final RaftLeader leader;
     private final PageReader pages;
     private final int entryBytes;
     private final ProducerExpiry producers;
@@ -49,7 +49,7 @@ final class LogMaintenance implements AutoCloseable {
     private CompletableFuture<?> forgetting = CompletableFuture.completedFuture(null);
 
     /** Starts retention and the other periodic tasks. */
-    LogMaintenance(RaftMember group, GroupLeader leader, HiddenValues hidden, NodeConfig config, long heapBytes) {
+    LogMaintenance(RaftMember group, RaftLeader leader, HiddenValues hidden, NodeConfig config, long heapBytes) {
         this.timer = group.environment().newTimer("log-maintenance");
         this.group = group;
         this.leader = leader;

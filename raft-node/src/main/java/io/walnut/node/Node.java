@@ -77,7 +77,7 @@ public final class Node implements AutoCloseable {
     private final NodeConfig config;
     private final RaftMember member;
     private final RaftGroupNode group;
-    private final LogGroup logs;
+    private final ReplicatedLogs logs;
     private final GrpcServer grpc;
     private final AtomicBoolean stopping = new AtomicBoolean();
     private final OpenParts opened;
@@ -85,7 +85,7 @@ public final class Node implements AutoCloseable {
     /** Actions that tell clients to use other nodes. */
     private final List<Runnable> onStopping = new CopyOnWriteArrayList<>();
 
-    private Node(NodeConfig config, RatisMember member, LogGroup logs, GrpcServer grpc, OpenParts opened) {
+    private Node(NodeConfig config, RatisMember member, ReplicatedLogs logs, GrpcServer grpc, OpenParts opened) {
         this.config = config;
         this.member = member;
         this.group = member.group();
@@ -163,10 +163,10 @@ public final class Node implements AutoCloseable {
                     : Optional.of(
                             opened.add(ObjectStores.open(config.tierStore().get())));
             RaftGroupNode group = opened.add(RaftGroupNode.start(raft, onFailure));
-            var resources = new LogGroup.Resources(
+            var resources = new ReplicatedLogs.Resources(
                     Runtime.getRuntime().maxMemory(), raft.groupDirectory(), directory.keys(), store);
             RatisMember ratis = new RatisMember(group, raft.environment());
-            LogGroup logs = opened.add(new LogGroup(ratis, resources, config, metrics));
+            ReplicatedLogs logs = opened.add(new ReplicatedLogs(ratis, resources, config, metrics));
             ClusterOperations cluster =
                     new ClusterOperations(group, reports, config, BuildVersion.version(), raft.environment());
             NodeService service = opened.add(new NodeService(

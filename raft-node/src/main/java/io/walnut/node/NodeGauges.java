@@ -5,13 +5,13 @@ import io.walnut.node.metrics.Metric;
 import io.walnut.node.metrics.NodeEvents;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.metrics.NodeMetrics.Sample;
-import io.walnut.node.raft.GroupMetrics;
 import io.walnut.node.raft.RaftGroupNode;
+import io.walnut.node.raft.RaftMetrics;
 import io.walnut.node.raft.health.Alarm;
 import io.walnut.node.raft.health.RaftStatus;
 import io.walnut.node.raft.members.Member;
-import io.walnut.node.service.raft.GroupLeader;
 import io.walnut.node.service.raft.HeapGuard;
+import io.walnut.node.service.raft.RaftLeader;
 import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.machine.IndexMaintenance;
 import java.util.List;
@@ -23,8 +23,8 @@ import java.util.stream.Stream;
 final class NodeGauges {
     private NodeGauges() {}
 
-    static void register(NodeMetrics metrics, RaftGroupNode group, GroupLeader leader, Supplier<Health> health) {
-        GroupMetrics groupMetrics = new GroupMetrics(group);
+    static void register(NodeMetrics metrics, RaftGroupNode group, RaftLeader leader, Supplier<Health> health) {
+        RaftMetrics groupMetrics = new RaftMetrics(group);
         metrics.gauge(Metric.WALNUT_READY, () -> health.get().ready() ? 1 : 0);
         metrics.gauge(
                 Metric.WALNUT_PAUSED_SECONDS, () -> group.health().pauses().millis() / 1e3);
@@ -52,7 +52,7 @@ final class NodeGauges {
                 .toList();
     }
 
-    private static void raft(NodeMetrics metrics, RaftGroupNode group, GroupMetrics groupMetrics) {
+    private static void raft(NodeMetrics metrics, RaftGroupNode group, RaftMetrics groupMetrics) {
         metrics.gauge(Metric.WALNUT_HAS_LEADER, () -> group.leader().isPresent() ? 1 : 0);
         metrics.gauge(Metric.WALNUT_IS_LEADER, () -> group.status().role() == RaftStatus.Role.LEADER ? 1 : 0);
         metrics.gauge(Metric.WALNUT_RAFT_TERM, group::term);
@@ -64,7 +64,7 @@ final class NodeGauges {
         });
     }
 
-    private static void members(NodeMetrics metrics, RaftGroupNode group, GroupMetrics groupMetrics) {
+    private static void members(NodeMetrics metrics, RaftGroupNode group, RaftMetrics groupMetrics) {
         metrics.series(
                 Metric.WALNUT_MEMBER_INFO,
                 () -> List.of(Sample.of(1, group.status().nodeId())));
@@ -118,7 +118,7 @@ final class NodeGauges {
         });
     }
 
-    private static void storage(NodeMetrics metrics, RaftGroupNode group, GroupMetrics groupMetrics) {
+    private static void storage(NodeMetrics metrics, RaftGroupNode group, RaftMetrics groupMetrics) {
         metrics.series(
                 Metric.WALNUT_DISK_SIZE_BYTES,
                 () -> groupMetrics.diskBytes().stream().map(Sample::of).toList());

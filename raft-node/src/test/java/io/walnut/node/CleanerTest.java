@@ -10,7 +10,7 @@ import io.walnut.client.LogAppend;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.node.StorageCluster.Hash;
-import io.walnut.node.raft.GroupDirectories;
+import io.walnut.node.raft.RaftDirectories;
 import io.walnut.node.raft.Rot;
 import io.walnut.node.raft.repair.StorageMaintenance;
 import java.io.IOException;
@@ -209,8 +209,8 @@ class CleanerTest {
         try (Walnut walnut = EmbeddedWalnut.open(directory, Map.of("snapshot.every", "1s"), Walnut.builder())) {
             walnut.createLog("quiet");
             Path raft = directory.resolve("raft");
-            Path wal = raft.resolve(GroupDirectories.in(raft).getFirst().toString())
-                    .resolve("wal");
+            Path wal =
+                    raft.resolve(RaftDirectories.in(raft).getFirst().toString()).resolve("wal");
             int most = 0;
             for (int files = segments(wal); files > most - 10; files = segments(wal)) {
                 assertThat(files).as("segments without a join").isLessThan(200);

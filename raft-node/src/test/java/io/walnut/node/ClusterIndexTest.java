@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.client.LogSettings;
 import io.walnut.node.StorageCluster.Hash;
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.storage.WalRaftLog;
-import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.logs.machine.IndexMaintenance;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;

@@ -3,10 +3,10 @@ package io.walnut.node;
 import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.node.raft.GroupDirectories;
+import io.walnut.node.files.DurableFiles;
+import io.walnut.node.raft.RaftDirectories;
 import io.walnut.node.raft.storage.EntryBytes;
 import io.walnut.node.raft.storage.EntryTag;
-import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalOptions;
@@ -206,7 +206,7 @@ final class MemberDirectories {
 
     private static Path group(Path node) throws IOException {
         Path raft = node.resolve("raft");
-        return raft.resolve(GroupDirectories.in(raft).getFirst().toString());
+        return raft.resolve(RaftDirectories.in(raft).getFirst().toString());
     }
 
     private Path live(int n) {

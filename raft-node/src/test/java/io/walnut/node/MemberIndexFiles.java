@@ -2,7 +2,7 @@ package io.walnut.node;
 
 import static io.walnut.testing.Await.await;
 
-import io.walnut.node.raft.GroupDirectories;
+import io.walnut.node.raft.RaftDirectories;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.wal.logs.machine.IndexMaintenance;
 import java.io.File;
@@ -37,7 +37,7 @@ final class MemberIndexFiles {
     private static Path group(Path data) {
         Path raft = DataDirectory.raftIn(data);
         try {
-            return raft.resolve(GroupDirectories.in(raft).getFirst().toString());
+            return raft.resolve(RaftDirectories.in(raft).getFirst().toString());
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -8,11 +8,11 @@ import io.grpc.MethodDescriptor;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
-import io.walnut.node.raft.GroupDirectories;
+import io.walnut.node.files.DurableFiles;
+import io.walnut.node.raft.RaftDirectories;
 import io.walnut.node.raft.RaftGroupNode;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.Rot;
-import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.protocol.admin.v1.HashRequest;
 import io.walnut.protocol.admin.v1.HashResponse;
 import io.walnut.protocol.admin.v1.HashServiceGrpc;
@@ -218,7 +218,7 @@ final class StorageCluster implements AutoCloseable {
 
     Path group(int n) throws IOException {
         Path raft = directory.resolve("n" + n).resolve("raft");
-        return raft.resolve(GroupDirectories.in(raft).getFirst().toString());
+        return raft.resolve(RaftDirectories.in(raft).getFirst().toString());
     }
 
     /** Appends a record that begins with {@code <log:number>}. */

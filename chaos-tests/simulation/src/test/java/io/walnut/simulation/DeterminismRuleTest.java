@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 @Tag("full")
 class DeterminismRuleTest {
     private static final String SIMULATED =
-            "io\\.walnut\\.(wal\\.logs\\.|node\\.(LogGroup|LogMaintenance|(append|batch|keys|pack|rate|read|retention|service|tier|raft\\.clock|kafka\\.(fetch|produce|records|topic|transaction))\\.)).*";
+            "io\\.walnut\\.(wal\\.logs\\.|node\\.(ReplicatedLogs|LogMaintenance|(append|batch|keys|pack|rate|read|retention|service|tier|raft\\.clock|kafka\\.(fetch|produce|records|topic|transaction))\\.)).*";
 
     private static final Pattern FORBIDDEN = Pattern.compile(String.join(
             "|",

@@ -1,7 +1,7 @@
 package io.walnut.simulation;
 
 import com.google.common.base.Splitter;
-import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.simulation.Scheduler;
 import io.walnut.node.simulation.Simulation;
 import io.walnut.node.simulation.World;

@@ -16,7 +16,7 @@ import io.walnut.cli.local.NodeLayout;
 import io.walnut.client.ClusterMembers;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
-import io.walnut.node.raft.GroupDirectories;
+import io.walnut.node.raft.RaftDirectories;
 import io.walnut.testing.Await;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalOptions;
@@ -90,6 +90,6 @@ class ForcedTakeoverTest {
 
     private static Wal openWal(NodeLayout node) throws IOException {
         Path raft = node.dataDirectory().resolve("raft");
-        return Wal.open(raft.resolve(GroupDirectories.in(raft).getFirst().toString(), "wal"), WalOptions.defaults());
+        return Wal.open(raft.resolve(RaftDirectories.in(raft).getFirst().toString(), "wal"), WalOptions.defaults());
     }
 }

@@ -6,7 +6,7 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.walnut.node.append.AppendRefusedException;
 import io.walnut.node.append.AppendRefusedException.Reason;
 import io.walnut.node.raft.state.SubmitException;
-import io.walnut.node.service.raft.GroupLeader;
+import io.walnut.node.service.raft.RaftLeader;
 import io.walnut.node.service.state.AppendReceipt;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.protocol.v1.Record;
@@ -47,7 +47,7 @@ public class ServerBugs extends BugHelper {
     }
 
     public CompletableFuture<AppendReceipt> split(
-            GroupLeader leader, AppendItem batch, long deadlineNanos, Runnable admitted) {
+            RaftLeader leader, AppendItem batch, long deadlineNanos, Runnable admitted) {
         List<Record> records = records(batch);
         List<Record> first = records.subList(0, records.size() / 2);
         List<Record> second = records.subList(first.size(), records.size());
@@ -57,7 +57,7 @@ public class ServerBugs extends BugHelper {
     }
 
     private static CompletableFuture<AppendReceipt> append(
-            GroupLeader leader, AppendItem batch, long deadlineNanos, Runnable admitted) {
+            RaftLeader leader, AppendItem batch, long deadlineNanos, Runnable admitted) {
         SPLITTING.set(true);
         try {
             return leader.append(batch, deadlineNanos, admitted);

@@ -8,7 +8,7 @@ import io.walnut.client.JobQueue;
 import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
-import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.node.files.DurableFiles;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;

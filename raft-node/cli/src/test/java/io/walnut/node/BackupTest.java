@@ -20,7 +20,7 @@ import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.raft.GroupDirectories;
+import io.walnut.node.raft.RaftDirectories;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -492,7 +492,7 @@ class BackupTest {
         Path raft = Files.exists(root.resolve("data")) ? root.resolve("data/raft") : root.resolve("raft");
         List<Object> found = new ArrayList<>();
         try (Stream<Path> files =
-                Files.walk(raft.resolve(GroupDirectories.in(raft).getFirst().toString(), "snapshots"))) {
+                Files.walk(raft.resolve(RaftDirectories.in(raft).getFirst().toString(), "snapshots"))) {
             for (Path file : files.toList()) {
                 found.add(Files.getAttribute(file, "fileKey"));
             }

@@ -13,7 +13,7 @@ import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.raft.bootstrap.Promotion;
 import io.walnut.node.raft.transport.wire.PeerCall;
-import io.walnut.node.raft.vote.GroupKind;
+import io.walnut.node.raft.vote.RaftGroupKind;
 import io.walnut.wal.store.LogStore;
 import io.walnut.wal.store.LogStoreOptions;
 import java.io.IOException;
@@ -204,9 +204,9 @@ class PromoteTest {
     void aPromotionThatStoppedAfterAnyStepIsRepeatedWithOtherMembers(int done) throws Exception {
         try (Members planned = new Members(3);
                 Members members = new Members(1)) {
-            NodeConfig config = planned.config(2, GroupKind.newPromotedId().toString(), data);
-            List<Promotion.Step> steps =
-                    Promotion.steps(GroupKind.EMBEDDED_ID, Node.options(config, DataDirectory.raftIn(data)), () -> {});
+            NodeConfig config = planned.config(2, RaftGroupKind.newPromotedId().toString(), data);
+            List<Promotion.Step> steps = Promotion.steps(
+                    RaftGroupKind.EMBEDDED_ID, Node.options(config, DataDirectory.raftIn(data)), () -> {});
             assertThat(steps).hasSize(6);
             for (Promotion.Step step : steps.subList(0, done)) {
                 step.run();

@@ -2,9 +2,9 @@ package io.walnut.node.append;
 
 import io.walnut.node.metrics.AppendTrace;
 import io.walnut.node.metrics.NodeMetrics;
-import io.walnut.node.raft.GroupWrites;
 import io.walnut.node.raft.LogView;
 import io.walnut.node.raft.RaftMember;
+import io.walnut.node.raft.RaftWrites;
 import io.walnut.node.raft.clock.ClusterClock;
 import io.walnut.node.raft.state.Applied;
 import io.walnut.wal.logs.MalformedException;
@@ -62,7 +62,7 @@ public final class CommandLog implements EntryLog<Result.AppendOutcome> {
 
     /**
      * Writes a command as an entry of its own. The future completes when the entry is applied. It fails with a {@link
-     * CommandRefusedException}, or like the future of {@link GroupWrites#submit}.
+     * CommandRefusedException}, or like the future of {@link RaftWrites#submit}.
      */
     public CompletableFuture<Result> submit(Command command) {
         return isSupported(command)

@@ -1,6 +1,6 @@
 package io.walnut.node.objects;
 
-import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.security.OwnerOnly;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A view of the named logs as this member has applied them. Works on any member and never goes back in time. A read after
- * {@link GroupReads#readBarrier} is linearizable. Thread-safe.
+ * {@link RaftReads#readBarrier} is linearizable. Thread-safe.
  */
 public final class LogView {
     private final LogsState replicated;

@@ -18,7 +18,7 @@ import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.state.WalnutStateMachine;
 import io.walnut.node.raft.transport.FollowerFields;
 import io.walnut.node.raft.transport.LaterTerms;
-import io.walnut.node.raft.vote.GroupKind;
+import io.walnut.node.raft.vote.RaftGroupKind;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.LinkedHashMap;
@@ -51,14 +51,14 @@ public final class RaftGroupNode implements AutoCloseable {
     private final RaftServer server;
     private final RaftServer.Division division;
     private final WaitingCalls waitingCalls;
-    private final GroupWrites writes;
-    private final GroupReads reads;
+    private final RaftWrites writes;
+    private final RaftReads reads;
     private final ExpiryClock expiryClock;
     private final Leadership leadership;
-    private final GroupSnapshots snapshots;
+    private final RaftSnapshots snapshots;
     private final WalnutStateMachine stateMachine;
     private final EntrySkipping skipping;
-    private final GroupStorage storage;
+    private final RaftGroupStorage storage;
     private final ScheduledExecutorService timer;
     private final Watchdog watchdog;
     private final Membership membership;
@@ -73,7 +73,7 @@ public final class RaftGroupNode implements AutoCloseable {
     private final AtomicBoolean closed = new AtomicBoolean();
 
     RaftGroupNode(
-            GroupStart parts,
+            RaftStart parts,
             RaftServer server,
             RaftServer.Division division,
             Leadership leadership,
@@ -96,10 +96,10 @@ public final class RaftGroupNode implements AutoCloseable {
         this.logs = parts.state instanceof LogsState state ? new LogView(state, storage::batches) : null;
         RequestFailures failures = new RequestFailures(division, () -> watchdog.hasFailed() || closed.get());
         this.waitingCalls = new WaitingCalls(options.nodeId(), health.stalls()::isStalled);
-        this.writes = new GroupWrites(division, options, failures, waitingCalls, logs);
+        this.writes = new RaftWrites(division, options, failures, waitingCalls, logs);
         this.expiryClock = new ExpiryClock(division, writes.clock(), options.environment());
-        this.reads = new GroupReads(division, parts.applied, watch, storage, failures, waitingCalls);
-        this.snapshots = new GroupSnapshots(division, stateMachine, storage, parts.freeSpace);
+        this.reads = new RaftReads(division, parts.applied, watch, storage, failures, waitingCalls);
+        this.snapshots = new RaftSnapshots(division, stateMachine, storage, parts.freeSpace);
     }
 
     /**
@@ -115,7 +115,7 @@ public final class RaftGroupNode implements AutoCloseable {
                 new LogsState(options.groupDirectory(), options.snapshots().heapBatches());
         logs.watchHeap(Runtime.getRuntime().maxMemory());
         try {
-            return GroupStart.start(options, logs, onFailure);
+            return RaftStart.start(options, logs, onFailure);
         } catch (IOException | RuntimeException | Error e) {
             try (logs) {
                 throw e;
@@ -125,11 +125,11 @@ public final class RaftGroupNode implements AutoCloseable {
 
     // ---- parts
 
-    public GroupWrites writes() {
+    public RaftWrites writes() {
         return writes;
     }
 
-    public GroupReads reads() {
+    public RaftReads reads() {
         return reads;
     }
 
@@ -166,7 +166,7 @@ public final class RaftGroupNode implements AutoCloseable {
         return storage.maintenance();
     }
 
-    public GroupSnapshots snapshots() {
+    public RaftSnapshots snapshots() {
         return snapshots;
     }
 
@@ -212,7 +212,7 @@ public final class RaftGroupNode implements AutoCloseable {
     }
 
     private List<String> troubles(DivisionInfo info) {
-        if (reads.appliedIndex() < 0 && GroupKind.of(options.groupId()) == GroupKind.PROMOTED) {
+        if (reads.appliedIndex() < 0 && RaftGroupKind.of(options.groupId()) == RaftGroupKind.PROMOTED) {
             return List.of(
                     "this node waits for the promoted or restored records; a member that has them must be running");
         }

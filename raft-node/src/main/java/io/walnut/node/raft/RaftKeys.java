@@ -3,7 +3,7 @@ package io.walnut.node.raft;
 import io.walnut.node.raft.storage.FollowerRetention;
 import io.walnut.node.raft.transport.NoPeersRpc;
 import io.walnut.node.raft.transport.WalnutRpc;
-import io.walnut.node.raft.vote.GroupKind;
+import io.walnut.node.raft.vote.RaftGroupKind;
 import java.io.File;
 import java.time.Duration;
 import java.util.List;
@@ -54,7 +54,7 @@ public final class RaftKeys {
     }
 
     private static void network(RaftProperties keys, RaftOptions options) {
-        boolean embedded = GroupKind.of(options.groupId()) == GroupKind.EMBEDDED;
+        boolean embedded = RaftGroupKind.of(options.groupId()) == RaftGroupKind.EMBEDDED;
         keys.set("raft.rpc.type", (embedded ? NoPeersRpc.class : WalnutRpc.class).getName());
         // In this pool a follower answers heartbeats and applies entries.
         // A cached pool with a size would have only one thread.

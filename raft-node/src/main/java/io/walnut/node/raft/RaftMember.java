@@ -25,7 +25,7 @@ public interface RaftMember {
     /** Returns the named logs as this member has applied them. */
     LogView logs();
 
-    // ---- writing; see GroupWrites
+    // ---- writing; see RaftWrites
 
     CompletableFuture<Applied> submit(ByteBuffer command);
 
@@ -35,7 +35,7 @@ public interface RaftMember {
 
     ClusterClock clock();
 
-    // ---- reading; see GroupReads
+    // ---- reading; see RaftReads
 
     CompletableFuture<Long> readBarrier();
 

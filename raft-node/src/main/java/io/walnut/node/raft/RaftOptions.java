@@ -27,7 +27,7 @@ import java.util.function.Consumer;
  * @param bindHost the address on which the peer port listens; empty means all addresses
  * @param electionTimeout the minimum time without a leader after which a follower starts an election; the maximum is twice this
  *     time, and the leader sends heartbeats at half of it
- * @param maxEntryBytes the size of the largest command that {@link GroupWrites#submit} accepts
+ * @param maxEntryBytes the size of the largest command that {@link RaftWrites#submit} accepts
  * @param maxPendingBytes the limit for the total size of commands that are submitted but not yet applied; further commands are
  *     refused as overloaded
  * @param segmentBytes the size of a WAL segment, rounded down to a multiple of 4096; at most 1 GiB, and raised if necessary so

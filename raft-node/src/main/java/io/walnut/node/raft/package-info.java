@@ -1,10 +1,10 @@
 /**
  * A node's member of the Raft group. Apache Ratis runs the protocol, our WAL stores the log, and the named logs are the state
- * machine. This package assembles the member ({@code GroupStart}) from the packages below it, and is its facade ({@link
+ * machine. This package assembles the member ({@code RaftStart}) from the packages below it, and is its facade ({@link
  * io.walnut.node.raft.RaftGroupNode}).
  *
  * <pre>
- *   GroupWrites -> Ratis division -> WalRaftLog -> Wal (index = LSN)
+ *   RaftWrites -> Ratis division -> WalRaftLog -> Wal (index = LSN)
  *                        |  committed
  *                        v
  *               WalnutStateMachine -> io.walnut.wal.logs (offsets -> LSN) -> LogView

@@ -37,7 +37,7 @@ public final class ArchiveAdmin implements AutoCloseable {
     private static final Duration LONGEST_BREAK = Duration.ofDays(1);
 
     private final Environment environment;
-    private final GroupTierMember member;
+    private final RaftTierMember member;
     private final TierProblems problems;
     private final PackScrubber scrubber;
     private final TierLeader leader;
@@ -69,7 +69,7 @@ public final class ArchiveAdmin implements AutoCloseable {
         void run(TierMember.Round round) throws IOException;
     }
 
-    ArchiveAdmin(GroupTierMember member, TierProblems problems, PackScrubber scrubber, TierLeader leader) {
+    ArchiveAdmin(RaftTierMember member, TierProblems problems, PackScrubber scrubber, TierLeader leader) {
         this.environment = member.environment();
         this.requests = Executors.newSingleThreadExecutor(environment.threads("tier-admin"));
         this.scrubs = Executors.newSingleThreadExecutor(environment.threads("tier-scrub"));

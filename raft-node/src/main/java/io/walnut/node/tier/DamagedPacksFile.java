@@ -1,7 +1,7 @@
 package io.walnut.node.tier;
 
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.pack.DamagedPackException;
-import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
 import java.io.IOException;

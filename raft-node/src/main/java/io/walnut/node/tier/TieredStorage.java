@@ -7,7 +7,7 @@ import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.objects.ObjectStore;
 import io.walnut.node.raft.RaftMember;
 import io.walnut.node.read.ArchiveReader;
-import io.walnut.node.service.raft.GroupLeader;
+import io.walnut.node.service.raft.RaftLeader;
 import io.walnut.node.task.Environment;
 import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.logs.archive.Pack;
@@ -81,8 +81,8 @@ public final class TieredStorage implements AutoCloseable {
 
     /** Starts the threads. Returns what stops them, which must happen before the group is closed. */
     public AutoCloseable start(
-            RaftMember group, GroupLeader leader, TopicTrims trims, NodeMetrics metrics, Path groupDirectory) {
-        var member = new GroupTierMember(group, leader, trims, config);
+            RaftMember group, RaftLeader leader, TopicTrims trims, NodeMetrics metrics, Path groupDirectory) {
+        var member = new RaftTierMember(group, leader, trims, config);
         Supplier<ArchiveIndex> index = () -> member.state().archive();
         Duration interval = config.tier().interval();
         Optional<TierLeader> work = store.map(packs -> new TierLeader(
@@ -141,7 +141,7 @@ public final class TieredStorage implements AutoCloseable {
         };
     }
 
-    private void startGate(GroupTierMember member, Path groupDirectory) {
+    private void startGate(RaftTierMember member, Path groupDirectory) {
         // Only release 0.3.0 writes a first pack without a sweep before it, and that pack may be of any age.
         long sweptMs = member.state().archive().barred().equals(PackId.NONE) ? 0 : environment.millis();
         var started = new StandbyGate(groupDirectory, store, config.tier(), member::isStandby, sweptMs);
@@ -163,7 +163,7 @@ public final class TieredStorage implements AutoCloseable {
         return gate.filter(StandbyGate::isWaiting).isPresent() && !problems.isUnavailable();
     }
 
-    private void lead(GroupTierMember member, TierLeader work) {
+    private void lead(RaftTierMember member, TierLeader work) {
         work.turn.lock();
         try {
             runRound(member, work);
@@ -172,7 +172,7 @@ public final class TieredStorage implements AutoCloseable {
         }
     }
 
-    private void runRound(GroupTierMember member, TierLeader work) {
+    private void runRound(RaftTierMember member, TierLeader work) {
         Duration interval = config.tier().interval();
         pause = interval;
         long startNanos = environment.threadCpuNanos();
@@ -218,7 +218,7 @@ public final class TieredStorage implements AutoCloseable {
         }
     }
 
-    private void watch(GroupTierMember member) {
+    private void watch(RaftTierMember member) {
         ArchiveIndex index = member.state().archive();
         problems.report(
                 "serve a read", reader.recheck(index, config.tier().interval().multipliedBy(5)));
@@ -253,7 +253,7 @@ public final class TieredStorage implements AutoCloseable {
         }
     }
 
-    private static Optional<IOException> missingLocation(GroupTierMember member, ArchiveIndex index) {
+    private static Optional<IOException> missingLocation(RaftTierMember member, ArchiveIndex index) {
         boolean needed = index.packCount() > 0
                 || member.round()
                         .filter(round -> !index.backlogs(round.nowMs()).isEmpty())

@@ -339,7 +339,7 @@ class LagMonitorTest {
     }
 
     private void move(long log, long offset) {
-        apply(new Command.Transaction(
+        apply(new Command.AtomicAppend(
                 nowMs,
                 List.of(),
                 List.of(new Command.CursorMove(log, "reader", Command.ANY_OFFSET, offset, Command.NO_EPOCH))));

@@ -3,10 +3,10 @@ package io.walnut.node.raft;
 import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.storage.EntryTag;
 import io.walnut.node.raft.transport.wire.Lane;
 import io.walnut.node.raft.transport.wire.PeerCall;
-import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalOptions;

@@ -5,10 +5,10 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.DivergenceGuard;
-import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.raft.vote.LeaderFields;
 import io.walnut.node.raft.vote.LostEntryDetector;
 import io.walnut.node.raft.vote.StartRefusedException;

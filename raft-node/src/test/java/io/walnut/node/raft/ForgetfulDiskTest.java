@@ -5,10 +5,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.health.RaftStatus;
 import io.walnut.node.raft.transport.wire.Lane;
 import io.walnut.node.raft.transport.wire.PeerCall;
-import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.raft.vote.LeaderFields;
 import io.walnut.node.raft.vote.StartRefusedException;
 import io.walnut.wal.WalException;

@@ -83,7 +83,7 @@ public final class LoopbackCluster implements AutoCloseable {
                 .withSkipEntry(skipEntry)
                 .withMaxEntryBytes(1 << 20)
                 .withSegmentBytes(4 << 20));
-        RaftGroupNode node = GroupStart.start(options, state, failure -> failures.put(id, failure));
+        RaftGroupNode node = RaftStart.start(options, state, failure -> failures.put(id, failure));
         states.put(id, state);
         running.put(id, node);
         return node;
@@ -93,7 +93,7 @@ public final class LoopbackCluster implements AutoCloseable {
     public static RaftGroupNode startMember(
             RaftOptions options, RecordingState state, DamagedStart.Opener opener, Consumer<Throwable> onFailure)
             throws IOException {
-        return GroupStart.start(options, state, opener, onFailure);
+        return RaftStart.start(options, state, opener, onFailure);
     }
 
     public void stop(String id) throws IOException {

@@ -4,10 +4,10 @@ import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.health.RaftStatus;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.AckWatermark;
-import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.raft.vote.LeaderFields;
 import io.walnut.node.raft.vote.LostEntryDetector;
 import io.walnut.node.raft.vote.StartRefusedException;

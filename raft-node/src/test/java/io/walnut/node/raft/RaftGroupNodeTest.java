@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.health.RaftStatus;
 import io.walnut.node.raft.state.Applied;
 import io.walnut.node.raft.state.SubmitException;
@@ -12,7 +13,6 @@ import io.walnut.node.raft.storage.FollowerRetention;
 import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.storage.WalRaftLogTest;
 import io.walnut.node.raft.transport.wire.PeerCall;
-import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.raft.vote.StartRefusedException;
 import io.walnut.wal.WalCorruptException;
 import java.io.IOException;

@@ -3,10 +3,10 @@ package io.walnut.node.raft;
 import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.DivergenceGuard;
-import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.raft.vote.LeaderFields;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -5,8 +5,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.node.config.SkipRequest;
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.state.ApplyFailedException;
-import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -79,7 +79,7 @@ class SkippedEntriesTest {
 
     /** Submits the bad command with others behind it, and returns the entry that the leader's failure names. */
     private long failTheLeader() {
-        GroupWrites writes = cluster.node(leader).writes();
+        RaftWrites writes = cluster.node(leader).writes();
         for (String text : List.of(BAD, "behind", BAD)) {
             var _ = writes.stage(List.of(UTF_8.encode(text)), null);
         }
@@ -158,7 +158,7 @@ class SkippedEntriesTest {
         plantBugIn("n1", "n2", "n3");
         cluster.stop(third);
         cluster.stop(follower); // so that the leader writes all commands before it reaches the first
-        GroupWrites writes = cluster.node(leader).writes();
+        RaftWrites writes = cluster.node(leader).writes();
         var _ = writes.stage(List.of(UTF_8.encode(BAD)), null);
         for (int i = 0; i < 12; i++) {
             var _ = writes.stage(List.of(UTF_8.encode("x".repeat(900_000))), null);

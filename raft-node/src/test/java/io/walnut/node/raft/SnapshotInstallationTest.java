@@ -5,10 +5,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.snapshot.SnapshotReceiver;
 import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.transport.wire.PeerCall;
-import io.walnut.node.raft.vote.DurableFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -9,8 +9,8 @@ import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.service.cluster.NodeStatus;
-import io.walnut.node.service.raft.GroupLeader;
-import io.walnut.node.service.raft.GroupReplica;
+import io.walnut.node.service.raft.RaftLeader;
+import io.walnut.node.service.raft.RaftReplica;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
@@ -49,8 +49,8 @@ public final class InMemoryGroup implements AutoCloseable {
 
     public final InMemoryMember member = new InMemoryMember();
     RuntimeException compactionFailure = new UnsupportedOperationException();
-    public final GroupReplica replica;
-    final GroupLeader leader;
+    public final RaftReplica replica;
+    final RaftLeader leader;
     public final NodeConfig config;
     private final Path directory;
     private final Multiset<Object> lookups = ConcurrentHashMultiset.create();
@@ -75,8 +75,8 @@ public final class InMemoryGroup implements AutoCloseable {
                         "limits.batch-size", "1MiB",
                         "limits.entry-size", "1MiB",
                         "limits.in-flight-size", "1MiB"));
-        replica = new GroupReplica(member, "n1", directory.resolve("keys"));
-        leader = new GroupLeader(member, replica, config, heapBytes, new NodeMetrics());
+        replica = new RaftReplica(member, "n1", directory.resolve("keys"));
+        leader = new RaftLeader(member, replica, config, heapBytes, new NodeMetrics());
     }
 
     /** Returns a new service layer over this group. It cannot compact logs. */

@@ -12,8 +12,8 @@ import io.walnut.node.raft.transport.Peer;
 import io.walnut.node.security.Caller;
 import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.CallContext;
-import io.walnut.node.service.raft.GroupLeader;
-import io.walnut.node.service.raft.GroupReplica;
+import io.walnut.node.service.raft.RaftLeader;
+import io.walnut.node.service.raft.RaftReplica;
 import io.walnut.node.service.state.AppendReceipt;
 import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.task.Environment;
@@ -44,8 +44,8 @@ public final class ServedMember implements AutoCloseable {
 
     private final NodeConfig config;
     final RaftGroupNode group;
-    public final GroupReplica replica;
-    public final GroupLeader leader;
+    public final RaftReplica replica;
+    public final RaftLeader leader;
     public final NodeService service;
 
     public ServedMember(RaftOptions options) throws Exception {
@@ -65,11 +65,11 @@ public final class ServedMember implements AutoCloseable {
         group = RaftGroupNode.start(options, failure -> {
             throw new AssertionError(failure);
         });
-        replica = new GroupReplica(
+        replica = new RaftReplica(
                 new RatisMember(group, Environment.system()),
                 options.nodeId(),
                 config.dataDir().resolve("keys"));
-        leader = new GroupLeader(
+        leader = new RaftLeader(
                 new RatisMember(group, Environment.system()),
                 replica,
                 config,

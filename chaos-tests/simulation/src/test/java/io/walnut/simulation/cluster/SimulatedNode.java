@@ -2,7 +2,7 @@ package io.walnut.simulation.cluster;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
-import io.walnut.node.LogGroup;
+import io.walnut.node.ReplicatedLogs;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
@@ -25,7 +25,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
-/** A machine that runs the real {@link LogGroup} and {@link NodeService}. Only the driver may start and crash it. */
+/** A machine that runs the real {@link ReplicatedLogs} and {@link NodeService}. Only the driver may start and crash it. */
 public final class SimulatedNode {
     public static final long LARGE_HEAP_BYTES = 256 << 20;
 
@@ -58,7 +58,7 @@ public final class SimulatedNode {
 
     /** The parts of one run of a node. */
     public record Running(
-            SimulatedNode node, RaftMember member, LogGroup logs, NodeService service, NodeMetrics metrics) {
+            SimulatedNode node, RaftMember member, ReplicatedLogs logs, NodeService service, NodeMetrics metrics) {
         public boolean hasCrashed() {
             return ((ScriptedMember) member).stopped;
         }
@@ -100,9 +100,9 @@ public final class SimulatedNode {
         var started = new ScriptedMember(group, this);
         var metrics = new NodeMetrics();
         ObjectStore store = group.store.client(environment, () -> started.stopped);
-        var logs = new LogGroup(
+        var logs = new ReplicatedLogs(
                 started,
-                new LogGroup.Resources(heapBytes, disk.directory, keyDirectory(), Optional.of(store)),
+                new ReplicatedLogs.Resources(heapBytes, disk.directory, keyDirectory(), Optional.of(store)),
                 config,
                 metrics);
         var service = new NodeService(

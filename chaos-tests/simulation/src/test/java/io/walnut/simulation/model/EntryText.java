@@ -15,7 +15,7 @@ public final class EntryText {
     public static String of(Model model, Command command) {
         String text = switch (command) {
             case Command.Append append -> "an append of " + items(append.items());
-            case Command.Transaction atomic ->
+            case Command.AtomicAppend atomic ->
                 "an atomic append of " + items(atomic.items()) + " with " + atomic.moves() + atomic.settlements();
             case null, default -> String.valueOf(command);
         };

@@ -278,7 +278,7 @@ public final class Model {
         }
         switch (command) {
             case Command.Append append -> appends.append(append, result);
-            case Command.Transaction atomic -> appends.appendAll(atomic, result);
+            case Command.AtomicAppend atomic -> appends.appendAll(atomic, result);
             case Command.ResolveProducer resolve ->
                 log(resolve.logId()).producers.resolve(resolve, rejection == null ? (Result.Opened) result : null);
             default -> {
@@ -476,7 +476,7 @@ public final class Model {
             }
             case Command.Rewind _ -> say("The leader sets the time of the logs back.");
             // These have been judged together with their refusals.
-            case Command.Append _, Command.Transaction _, Command.ResolveProducer _ -> {}
+            case Command.Append _, Command.AtomicAppend _, Command.ResolveProducer _ -> {}
             // RemovalRules judges these.
             case Command.Expire _, Command.Retain _, Command.Compact _ -> {}
             case Command.SoftDelete delete -> deletions.delete(partitions(delete.series()), delete);

@@ -44,7 +44,7 @@ final class ModelAppends {
 
     void append(Command.Append append, Result result) throws IOException {
         if (append.allOrNone()) {
-            appendAll(new Command.Transaction(append.timestampMs(), append.items(), List.of()), result);
+            appendAll(new Command.AtomicAppend(append.timestampMs(), append.items(), List.of()), result);
             return;
         }
         if (result instanceof Result.Rejected(Result.Rejection rejection)) {
@@ -68,7 +68,7 @@ final class ModelAppends {
         abortInFencedLogs();
     }
 
-    void appendAll(Command.Transaction all, Result result) throws IOException {
+    void appendAll(Command.AtomicAppend all, Result result) throws IOException {
         if (all.items().stream().anyMatch(item -> model.log(item.logId()) == null)) {
             return;
         }

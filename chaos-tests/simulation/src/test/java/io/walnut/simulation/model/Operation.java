@@ -55,7 +55,7 @@ public enum Operation {
         return switch (command) {
             case Command.Append append ->
                 APPEND.byId(model, append.items().stream().map(Command.AppendItem::logId));
-            case Command.Transaction all ->
+            case Command.AtomicAppend all ->
                 all.settlements().isEmpty()
                         ? ATOMIC_APPEND.byId(model, all.items().stream().map(Command.AppendItem::logId))
                         : SETTLEMENT.byId(model, all.settlements().stream().map(Settlement::logId));

@@ -2,8 +2,8 @@ package io.walnut.simulation.model;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.state.LogsState;
-import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.RecoverableLog;

@@ -1,7 +1,7 @@
 package io.walnut.simulation.mutation;
 
 import com.google.common.reflect.ClassPath;
-import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.node.files.DurableFiles;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -52,7 +52,7 @@ public final class Races implements Activity {
                     .filter(Objects::nonNull)
                     .filter(log -> Scene.LOGS.contains(log.name))
                     .toList();
-            if (!logs.isEmpty() && (!(command instanceof Command.Transaction) || random.nextInt(3) == 0)) {
+            if (!logs.isEmpty() && (!(command instanceof Command.AtomicAppend) || random.nextInt(3) == 0)) {
                 hold(random, command, Scene.pick(random, logs).name);
             }
         } catch (MalformedException e) {
@@ -89,7 +89,7 @@ public final class Races implements Activity {
             case Command.Archive archive -> archive.extents().stream().map(Extent::logId);
             case Command.ForgetProducers forget -> forget.logIds().stream();
             case Command.SkipOffsets skip -> Stream.of(skip.logId());
-            case Command.Transaction atomic ->
+            case Command.AtomicAppend atomic ->
                 Stream.of(
                                 atomic.items().stream().map(Command.AppendItem::logId),
                                 atomic.moves().stream().map(Command.CursorMove::logId),

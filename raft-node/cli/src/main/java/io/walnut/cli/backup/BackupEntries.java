@@ -1,9 +1,9 @@
 package io.walnut.cli.backup;
 
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.members.SkippedEntries;
 import io.walnut.node.raft.storage.EntryBytes;
 import io.walnut.node.raft.storage.EntryTag;
-import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.UnsupportedVersionException;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalGapException;
@@ -187,7 +187,7 @@ final class BackupEntries implements AutoCloseable {
     static long timeMs(ByteBuffer command) throws IOException {
         return switch (decode(command)) {
             case Command.Append append -> append.timestampMs();
-            case Command.Transaction transaction -> transaction.timestampMs();
+            case Command.AtomicAppend atomic -> atomic.timestampMs();
             case Command.Create create -> create.timestampMs();
             case Command.Configure configure -> configure.timestampMs();
             case Command.CreateSeries create -> create.timestampMs();

@@ -1,7 +1,7 @@
 package io.walnut.cli.backup;
 
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.storage.EntryBytes;
-import io.walnut.node.raft.vote.DurableFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

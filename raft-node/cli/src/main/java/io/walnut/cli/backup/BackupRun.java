@@ -1,6 +1,7 @@
 package io.walnut.cli.backup;
 
 import com.google.common.hash.Hashing;
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.grpc.admin.BackupSource;
 import io.walnut.node.grpc.admin.RemoteSnapshot;
 import io.walnut.node.objects.ObjectLock;
@@ -9,7 +10,6 @@ import io.walnut.node.raft.members.SkippedEntries;
 import io.walnut.node.raft.snapshot.Parallel;
 import io.walnut.node.raft.snapshot.SnapshotFile;
 import io.walnut.node.raft.snapshot.SnapshotImage;
-import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.protocol.admin.v1.MarkBackupRequest;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.WalCorruptException;

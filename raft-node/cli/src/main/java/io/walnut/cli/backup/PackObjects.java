@@ -1,7 +1,7 @@
 package io.walnut.cli.backup;
 
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.snapshot.SnapshotImage;
-import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.archive.PackIds;

@@ -1,6 +1,6 @@
 package io.walnut.cli.backup;
 
-import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.node.files.DurableFiles;
 import io.walnut.wal.logs.BackupMark;
 import java.io.IOException;
 import java.nio.file.Files;

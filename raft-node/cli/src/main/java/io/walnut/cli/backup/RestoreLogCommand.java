@@ -4,7 +4,7 @@ import io.walnut.cli.options.ClientOptions;
 import io.walnut.cli.output.ExitCode;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
-import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.service.call.ServiceOperation;
 import io.walnut.protocol.admin.v1.GetUpgradeStatusRequest;
 import io.walnut.protocol.admin.v1.UpgradeServiceGrpc;

@@ -12,13 +12,13 @@ import io.walnut.cli.output.Terminal;
 import io.walnut.client.Walnut;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.grpc.admin.RemoteSnapshot;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.bootstrap.RestoredMember;
 import io.walnut.node.raft.snapshot.Parallel;
 import io.walnut.node.raft.snapshot.SnapshotImage;
-import io.walnut.node.raft.vote.DurableFiles;
-import io.walnut.node.raft.vote.GroupKind;
+import io.walnut.node.raft.vote.RaftGroupKind;
 import io.walnut.node.security.OwnerOnly;
 import io.walnut.text.BooleanText;
 import io.walnut.text.ShellWord;
@@ -127,7 +127,7 @@ public final class CloneCommand implements Callable<Integer> {
             var cluster = LocalCluster.Settings.ofNodes(nodes)
                     .firstPort(port)
                     .kafka()
-                    .with("cluster.id", GroupKind.newPromotedId().toString());
+                    .with("cluster.id", RaftGroupKind.newPromotedId().toString());
             for (Map.Entry<String, String> setting : settings.entrySet()) {
                 if (setting.getKey().matches("(node|cluster|client|peer|http|kafka\\.(port|address|external))\\b.*")) {
                     throw new IllegalArgumentException(setting.getKey()

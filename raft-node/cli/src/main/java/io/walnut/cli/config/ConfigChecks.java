@@ -7,7 +7,7 @@ import io.walnut.node.config.NodeConfig;
 import io.walnut.node.config.ObjectStoreConfig;
 import io.walnut.node.objects.ObjectStore;
 import io.walnut.node.objects.ObjectStores;
-import io.walnut.node.raft.GroupDirectories;
+import io.walnut.node.raft.RaftDirectories;
 import io.walnut.node.security.AccessFile;
 import io.walnut.node.security.Certificates;
 import java.io.IOException;
@@ -85,7 +85,7 @@ final class ConfigChecks {
                     + "; correct its owner and permissions, or run this command as the node's user");
         }
         try {
-            return GroupDirectories.in(directory.resolve("raft")).stream().allMatch(group::equals)
+            return RaftDirectories.in(directory.resolve("raft")).stream().allMatch(group::equals)
                     ? found
                     : found.fail(
                             "it holds embedded logs or those of another cluster; correct cluster.id or node.data-dir");

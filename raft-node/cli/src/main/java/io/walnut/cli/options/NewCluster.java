@@ -7,8 +7,8 @@ import io.walnut.node.EmbeddedDirectory;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.config.PeerConfig;
-import io.walnut.node.raft.vote.DurableFiles;
-import io.walnut.node.raft.vote.GroupKind;
+import io.walnut.node.files.DurableFiles;
+import io.walnut.node.raft.vote.RaftGroupKind;
 import io.walnut.text.Secrets;
 import io.walnut.text.ShellWord;
 import java.io.IOException;
@@ -49,7 +49,7 @@ public final class NewCluster {
 
     /** Returns the configuration of the member that has the data. */
     public NodeConfig first(Path directory) {
-        return first(directory, GroupKind.newPromotedId().toString());
+        return first(directory, RaftGroupKind.newPromotedId().toString());
     }
 
     /** Returns the configuration of the member that has the data, with a given cluster id, such as one from an unfinished attempt. */
@@ -79,7 +79,7 @@ public final class NewCluster {
         List<PeerConfig> members = NodeConfig.parsePeers(peers);
         List<NodeConfig> configs = new ArrayList<>();
         for (PeerConfig member : members) {
-            if (member.id().equals(GroupKind.EMBEDDED_MEMBER)) {
+            if (member.id().equals(RaftGroupKind.EMBEDDED_MEMBER)) {
                 throw new IllegalArgumentException(
                         "--peers: the id 'embedded' is reserved; choose another, such as n1");
             }

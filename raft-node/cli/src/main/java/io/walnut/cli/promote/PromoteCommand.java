@@ -10,9 +10,9 @@ import io.walnut.node.Node;
 import io.walnut.node.StartException;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.raft.GroupDirectories;
+import io.walnut.node.raft.RaftDirectories;
 import io.walnut.node.raft.bootstrap.Promotion;
-import io.walnut.node.raft.vote.GroupKind;
+import io.walnut.node.raft.vote.RaftGroupKind;
 import io.walnut.node.security.OwnerOnly;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -54,7 +54,7 @@ public final class PromoteCommand implements Callable<Integer> {
         NodeConfig first = cluster.first(directory);
         try {
             EmbeddedDirectory.refuseEngineDirectory(directory);
-            if (group().equals(GroupKind.EMBEDDED_ID)) {
+            if (group().equals(RaftGroupKind.EMBEDDED_ID)) {
                 // Now, while there is still a way back.
                 EmbeddedDirectory.recover(cluster.embedded(directory));
             }
@@ -82,7 +82,7 @@ public final class PromoteCommand implements Callable<Integer> {
     }
 
     private UUID group() throws IOException {
-        List<UUID> groups = GroupDirectories.in(DataDirectory.raftIn(directory));
+        List<UUID> groups = RaftDirectories.in(DataDirectory.raftIn(directory));
         if (groups.size() != 1) {
             throw new IOException(directory + (groups.isEmpty() ? " holds no logs" : " holds several groups")
                     + "; expected the directory that the service passes to EmbeddedWalnut.open");

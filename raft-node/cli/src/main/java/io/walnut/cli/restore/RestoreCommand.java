@@ -13,8 +13,8 @@ import io.walnut.node.EmbeddedDirectory;
 import io.walnut.node.Node;
 import io.walnut.node.StartException;
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.raft.vote.DurableFiles;
-import io.walnut.node.raft.vote.GroupKind;
+import io.walnut.node.files.DurableFiles;
+import io.walnut.node.raft.vote.RaftGroupKind;
 import io.walnut.node.security.OwnerOnly;
 import io.walnut.node.task.CriticalSection;
 import io.walnut.text.Printable;
@@ -162,7 +162,7 @@ public final class RestoreCommand implements Callable<Integer> {
         Path file = directory.resolve(ID_FILE);
         String id = Files.readString(file, StandardCharsets.ISO_8859_1);
         if (!id.matches("[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
-                || GroupKind.of(UUID.fromString(id)) != GroupKind.PROMOTED) {
+                || RaftGroupKind.of(UUID.fromString(id)) != RaftGroupKind.PROMOTED) {
             throw new IOException(
                     file + " does not hold the id of a restored cluster; delete it to start from nothing");
         }

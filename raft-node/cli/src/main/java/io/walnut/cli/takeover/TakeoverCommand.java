@@ -10,7 +10,7 @@ import io.walnut.node.StartException;
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.EffectiveConfig;
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.raft.GroupDirectories;
+import io.walnut.node.raft.RaftDirectories;
 import io.walnut.node.raft.bootstrap.Promotion;
 import io.walnut.node.raft.bootstrap.Takeover;
 import io.walnut.node.raft.vote.TakeoverMark;
@@ -80,7 +80,7 @@ public final class TakeoverCommand implements Callable<Integer> {
 
     private void takeOver(EffectiveConfig standby) throws IOException, StartException {
         NodeConfig config = standby.config();
-        if (GroupDirectories.in(DataDirectory.raftIn(config.dataDir())).isEmpty()) {
+        if (RaftDirectories.in(DataDirectory.raftIn(config.dataDir())).isEmpty()) {
             throw new IOException(config.dataDir().toAbsolutePath()
                     + " holds no logs; set node.data-dir to the data directory of the standby");
         }

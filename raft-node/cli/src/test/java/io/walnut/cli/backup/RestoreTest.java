@@ -4,14 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.node.batch.RecordPage;
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.objects.DirectoryObjectStore;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.snapshot.SnapshotFile;
 import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.storage.EntryTag;
 import io.walnut.node.raft.transport.Peer;
-import io.walnut.node.raft.vote.DurableFiles;
-import io.walnut.node.raft.vote.GroupKind;
+import io.walnut.node.raft.vote.RaftGroupKind;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
 import io.walnut.wal.logs.LogPolicy;
@@ -207,7 +207,7 @@ class RestoreTest {
     private static RaftOptions options(Path directory) {
         return RaftOptions.of(
                         "n1",
-                        GroupKind.newPromotedId(),
+                        RaftGroupKind.newPromotedId(),
                         List.of(new Peer("n1", "127.0.0.1", 1)),
                         directory.resolve("raft"))
                 .withMaxEntryBytes(4096)

@@ -1,6 +1,6 @@
 package io.walnut.node.raft.bootstrap;
 
-import io.walnut.node.raft.GroupDirectories;
+import io.walnut.node.raft.RaftDirectories;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.storage.EntryTag;
 import io.walnut.node.raft.transport.Peer;
@@ -29,7 +29,7 @@ public final class OfflineAppender implements AutoCloseable {
 
     /** @param directory the directory with the node's groups */
     public OfflineAppender(Path directory) throws IOException {
-        UUID group = GroupDirectories.in(directory).getFirst();
+        UUID group = RaftDirectories.in(directory).getFirst();
         var options = RaftOptions.of("n1", group, List.of(new Peer("n1", "localhost", 1)), directory);
         this.wal = Wal.open(directory.resolve(group.toString()).resolve("wal"), options.wal());
         try {

@@ -1,5 +1,6 @@
 package io.walnut.node.raft.bootstrap;
 
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.members.HistoryId;
 import io.walnut.node.raft.members.SkippedEntries;
@@ -9,9 +10,8 @@ import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.storage.EntryBytes;
 import io.walnut.node.raft.storage.EntryTag;
-import io.walnut.node.raft.vote.DurableFiles;
-import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.node.raft.vote.PromotionMark;
+import io.walnut.node.raft.vote.RaftGroupKind;
 import io.walnut.node.raft.vote.VoteStore;
 import io.walnut.wal.Batch;
 import io.walnut.wal.Wal;
@@ -34,7 +34,7 @@ import org.apache.ratis.server.protocol.TermIndex;
  * Turns a stopped embedded group into the first member of a cluster. The segments stay as they are; the log gets one more entry,
  * which names the members, and a snapshot that ends with it.
  *
- * <p>Meanwhile the directory has the name of {@link GroupKind#PROMOTING}, on which nothing starts. Every step can be repeated, so
+ * <p>Meanwhile the directory has the name of {@link RaftGroupKind#PROMOTING}, on which nothing starts. Every step can be repeated, so
  * after a crash the promotion simply runs again, with the same members or others.
  */
 public final class Promotion {
@@ -56,11 +56,11 @@ public final class Promotion {
      */
     public static List<Step> steps(UUID from, RaftOptions to, Step announce) throws IOException {
         Path source = to.directory().resolve(from.toString());
-        Path work = to.directory().resolve(GroupKind.PROMOTING_ID.toString());
-        boolean inCluster = switch (GroupKind.of(from)) {
+        Path work = to.directory().resolve(RaftGroupKind.PROMOTING_ID.toString());
+        boolean inCluster = switch (RaftGroupKind.of(from)) {
             case EMBEDDED, PROMOTING -> false;
             // Before its first election no other member has anything, and a wrong address can still be corrected.
-            case PROMOTED -> !VoteStore.lastVote(source).equals(GroupKind.EMBEDDED_MEMBER);
+            case PROMOTED -> !VoteStore.lastVote(source).equals(RaftGroupKind.EMBEDDED_MEMBER);
             case ORDINARY -> true;
         };
         if (inCluster) {

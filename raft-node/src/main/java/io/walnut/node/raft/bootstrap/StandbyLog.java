@@ -1,6 +1,7 @@
 package io.walnut.node.raft.bootstrap;
 
 import io.walnut.node.config.SkipRequest;
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.members.SkippedEntries;
@@ -14,7 +15,6 @@ import io.walnut.node.raft.storage.EntryBytes;
 import io.walnut.node.raft.storage.EntryTag;
 import io.walnut.node.raft.storage.SnapshotFit;
 import io.walnut.node.raft.vote.ConfirmedPack;
-import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.UnsupportedVersionException;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalCorruptException;

@@ -1,11 +1,11 @@
 package io.walnut.node.raft.bootstrap;
 
-import io.walnut.node.raft.GroupDirectories;
+import io.walnut.node.files.DurableFiles;
+import io.walnut.node.raft.RaftDirectories;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.state.ApplyFailedException;
-import io.walnut.node.raft.vote.DurableFiles;
-import io.walnut.node.raft.vote.GroupKind;
+import io.walnut.node.raft.vote.RaftGroupKind;
 import io.walnut.node.raft.vote.TakeoverMark;
 import io.walnut.node.raft.vote.VoteStore;
 import io.walnut.node.security.OwnerOnly;
@@ -104,7 +104,7 @@ public final class Takeover {
 
     private void prepare() throws IOException {
         DurableFiles.deleteTree(scratch);
-        List<UUID> groups = GroupDirectories.in(raft);
+        List<UUID> groups = RaftDirectories.in(raft);
         for (UUID group : groups) {
             Optional<TakeoverMark> mark = TakeoverMark.read(raft.resolve(group.toString()))
                     .filter(found -> found.oldGroup().equals(standby.groupId()) || groups.contains(found.oldGroup()));
@@ -155,7 +155,7 @@ public final class Takeover {
             throw new IOException("node " + standby.nodeId()
                     + " has received neither an entry nor a complete snapshot; restore a backup instead");
         }
-        UUID group = GroupKind.newPromotedId();
+        UUID group = RaftGroupKind.newPromotedId();
         FirstMember first = configurer.configure(group, self, scratch);
         Path directory = first.options.groupDirectory();
         TakeoverMark mark;

@@ -171,9 +171,8 @@ public final class LiveBatches {
     private static boolean hasText(ByteBuffer command) {
         try {
             return !ReducedEntry.isIn(command)
-                    && Command.decode(command.duplicate()) instanceof Command.Transaction transaction
-                    && !(transaction.moves().isEmpty()
-                            && transaction.settlements().isEmpty());
+                    && Command.decode(command.duplicate()) instanceof Command.AtomicAppend atomic
+                    && !(atomic.moves().isEmpty() && atomic.settlements().isEmpty());
         } catch (MalformedException e) {
             return false; // not expected: the command's batches have just been decoded
         }

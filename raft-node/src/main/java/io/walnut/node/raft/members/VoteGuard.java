@@ -4,9 +4,9 @@ import io.walnut.node.net.RateLimitedWarnings;
 import io.walnut.node.raft.transport.Roster;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.Eligibility;
-import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.node.raft.vote.LostEntryDetector;
 import io.walnut.node.raft.vote.PromotionMark;
+import io.walnut.node.raft.vote.RaftGroupKind;
 import io.walnut.node.raft.vote.StartRefusedException;
 import io.walnut.node.raft.vote.VoteStore;
 import io.walnut.node.raft.vote.VotingRule;
@@ -86,7 +86,7 @@ final class VoteGuard implements PeerCall.Interceptor, Roster {
     /** Checks the directory and opens the {@link LostEntryDetector}. */
     void open(LostEntryDetector.Log log) throws IOException {
         RaftServer.Division division = view.division();
-        promotedGroup = GroupKind.of(division.getMemberId().getGroupId().getUuid()) == GroupKind.PROMOTED;
+        promotedGroup = RaftGroupKind.of(division.getMemberId().getGroupId().getUuid()) == RaftGroupKind.PROMOTED;
         long committed = view.committed();
         if (PromotionMark.exists(directory, committed)) {
             promotedAt = OptionalLong.of(committed);

@@ -1,11 +1,11 @@
 package io.walnut.node.raft.repair;
 
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.storage.Damage;
 import io.walnut.node.raft.storage.DroppedSegments;
 import io.walnut.node.raft.storage.SnapshotFit;
-import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.raft.vote.LostEntryDetector;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.SealedFiles;

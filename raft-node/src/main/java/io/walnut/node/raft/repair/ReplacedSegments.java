@@ -1,6 +1,6 @@
 package io.walnut.node.raft.repair;
 
-import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.node.files.DurableFiles;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.DirectoryStream;

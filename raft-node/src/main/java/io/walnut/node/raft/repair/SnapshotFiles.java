@@ -1,8 +1,8 @@
 package io.walnut.node.raft.repair;
 
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.state.LogsState;
-import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.logs.machine.IndexMaintenance;
 import java.io.IOException;
 import java.nio.file.Files;

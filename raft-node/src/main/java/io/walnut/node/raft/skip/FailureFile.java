@@ -2,7 +2,7 @@ package io.walnut.node.raft.skip;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.node.files.DurableFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;

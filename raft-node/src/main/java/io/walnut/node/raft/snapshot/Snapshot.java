@@ -1,8 +1,8 @@
 package io.walnut.node.raft.snapshot;
 
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.node.raft.storage.EntryBytes;
-import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.Checkpoint;
 import io.walnut.wal.Wal;
 import io.walnut.wal.tool.SegmentFile;

@@ -1,6 +1,6 @@
 package io.walnut.node.raft.snapshot;
 
-import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.node.files.DurableFiles;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.WalCorruptException;
 import io.walnut.wal.io.DirectIo;

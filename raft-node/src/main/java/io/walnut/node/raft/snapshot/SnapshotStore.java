@@ -1,10 +1,10 @@
 package io.walnut.node.raft.snapshot;
 
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.state.ReplicatedState;
 import io.walnut.node.raft.storage.DroppedSegments;
 import io.walnut.node.raft.storage.SnapshotSource;
-import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.wal.UnsupportedVersionException;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalCorruptException;

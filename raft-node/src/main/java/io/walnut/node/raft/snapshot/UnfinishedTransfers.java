@@ -1,7 +1,7 @@
 package io.walnut.node.raft.snapshot;
 
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.transport.wire.PeerCall;
-import io.walnut.node.raft.vote.DurableFiles;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

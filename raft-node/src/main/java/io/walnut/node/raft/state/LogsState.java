@@ -224,7 +224,7 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
             Command command = Command.decode(encoded);
             Stream<Long> ids = switch (command) {
                 case Command.Append append -> append.items().stream().map(Command.AppendItem::logId);
-                case Command.Transaction all -> all.items().stream().map(Command.AppendItem::logId);
+                case Command.AtomicAppend all -> all.items().stream().map(Command.AppendItem::logId);
                 case Command.Retain retain -> retain.logs().stream().map(Command.Retain.Due::logId);
                 case Command.Expire expire -> expire.logIds().stream();
                 case Command.ForgetProducers forget -> forget.logIds().stream();

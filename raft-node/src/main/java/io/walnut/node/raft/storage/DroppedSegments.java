@@ -1,6 +1,6 @@
 package io.walnut.node.raft.storage;
 
-import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.node.files.DurableFiles;
 import io.walnut.wal.Checkpoint;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.Wal;

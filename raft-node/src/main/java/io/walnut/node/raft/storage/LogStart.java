@@ -1,8 +1,8 @@
 package io.walnut.node.raft.storage;
 
 import io.walnut.node.raft.storage.VisibleEntries.Bounds;
-import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.node.raft.vote.LostEntryDetector;
+import io.walnut.node.raft.vote.RaftGroupKind;
 import io.walnut.node.raft.vote.StartRefusedException;
 import io.walnut.node.raft.vote.StartRefusedException.Reason;
 import io.walnut.wal.SealedFiles;
@@ -71,7 +71,7 @@ final class LogStart {
         }
         // Some entries before the snapshot stay visible, for followers that were away briefly.
         // A promoted group hides entry 0, so an empty member gets a snapshot: all promoted records or none.
-        long preserved = GroupKind.of(groupId.getUuid()) == GroupKind.PROMOTED
+        long preserved = RaftGroupKind.of(groupId.getUuid()) == RaftGroupKind.PROMOTED
                 ? Math.clamp(lastIndexInSnapshot, 0, FollowerRetention.PRESERVED_ENTRIES)
                 : FollowerRetention.PRESERVED_ENTRIES;
         long first = Math.max(

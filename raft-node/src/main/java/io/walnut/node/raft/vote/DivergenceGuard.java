@@ -2,6 +2,7 @@ package io.walnut.node.raft.vote;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.StartRefusedException.Reason;
 import io.walnut.node.raft.vote.VotingRule.Effect;

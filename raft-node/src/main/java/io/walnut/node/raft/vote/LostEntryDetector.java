@@ -1,5 +1,6 @@
 package io.walnut.node.raft.vote;
 
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.VotingRule.Effect;
 import io.walnut.node.raft.vote.VotingRule.Forfeiture;

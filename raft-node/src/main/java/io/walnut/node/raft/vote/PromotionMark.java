@@ -1,5 +1,6 @@
 package io.walnut.node.raft.vote;
 
+import io.walnut.node.files.DurableFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

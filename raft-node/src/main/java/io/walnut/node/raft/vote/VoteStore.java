@@ -1,5 +1,6 @@
 package io.walnut.node.raft.vote;
 
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.vote.StartRefusedException.Reason;
 import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;

@@ -351,7 +351,7 @@ public enum VotingRule {
      * @param blank whether it started empty or without its latest term and vote, and has neither led nor followed since
      * @param mustJoin whether {@code cluster.join} is {@code always}, or {@code cluster.peers} does not list this node
      * @param groupExists whether another node has shown that the group exists already
-     * @param promotedGroup whether the group is {@link GroupKind#PROMOTED}
+     * @param promotedGroup whether the group is {@link RaftGroupKind#PROMOTED}
      */
     public record MembershipFacts(
             boolean voter,

@@ -223,7 +223,7 @@ public final class AppendOperations {
         // With several versions, the error must say which one has failed.
         if (batch.hasConditionOnTopic() || batch.keys().versions().size() > 1) {
             var result = (Result.Appends) wait.forChange(
-                    call, leader.apply(new Command.Transaction(leader.nowMs(), List.of(item), List.of())));
+                    call, leader.apply(new Command.AtomicAppend(leader.nowMs(), List.of(item), List.of())));
             keys.explainMismatch(batch, item, result.outcomes().getFirst());
             return CompletableFuture.completedFuture(
                     AppendReceipt.of(result.outcomes().getFirst(), item, replica));
@@ -365,7 +365,7 @@ public final class AppendOperations {
             items.replaceAll(item -> item.withRecordTimes(RecordTimes.UNKNOWN)
                     .withKeys(item.keys().withoutFingerprints()));
         }
-        Result.Appends result = apply(call, new Command.Transaction(leader.nowMs(), items, moves, settlements));
+        Result.Appends result = apply(call, new Command.AtomicAppend(leader.nowMs(), items, moves, settlements));
         List<AppendReceipt> receipts = new ArrayList<>(items.size());
         for (int i = 0; i < items.size(); i++) {
             Result.AppendOutcome outcome = result.outcomes().get(i);
@@ -383,11 +383,11 @@ public final class AppendOperations {
     }
 
     /** The state rejects a mixture of new and repeated batches, but a batch for an undeleted or restored log may only look repeated. */
-    private Result.Appends apply(CallContext call, Command.Transaction transaction) throws ServiceException {
+    private Result.Appends apply(CallContext call, Command.AtomicAppend atomic) throws ServiceException {
         try {
-            return (Result.Appends) wait.forChange(call, leader.apply(transaction));
+            return (Result.Appends) wait.forChange(call, leader.apply(atomic));
         } catch (ServiceException.Rejected e) {
-            throw transaction.items().stream()
+            throw atomic.items().stream()
                     .filter(item -> e.reason == Result.Reason.MALFORMED
                             && replica.producers().reusesEarlierSequence(item))
                     .flatMap(item -> replica.find(item.logId()).stream())

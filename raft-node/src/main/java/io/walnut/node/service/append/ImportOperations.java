@@ -120,7 +120,7 @@ public final class ImportOperations {
             if (batch.baseOffset() > end) {
                 commands.add(new Command.SkipOffsets(log.id(), end, batch.baseOffset(), epoch, epoch));
             }
-            commands.add(new Command.Transaction(nowMs, List.of(item(log, policy, epoch, batch)), List.of()));
+            commands.add(new Command.AtomicAppend(nowMs, List.of(item(log, policy, epoch, batch)), List.of()));
             end = batch.baseOffset() + batch.count();
         }
         if (toOffset > end) {

@@ -70,7 +70,7 @@ public final class CoordinatorOperations {
 
     /** Moves or removes all of these cursors, or none. They must fit into one entry. May block briefly. */
     public CompletableFuture<?> moveCursors(List<Command.CursorMove> moves) throws ServiceException {
-        return leader.apply(new Command.Transaction(leader.nowMs(), List.of(), moves));
+        return leader.apply(new Command.AtomicAppend(leader.nowMs(), List.of(), moves));
     }
 
     /** Returns the jobs of a queue that were delivered and are not finished, as this node knows them. */

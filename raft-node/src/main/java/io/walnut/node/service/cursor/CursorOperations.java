@@ -263,7 +263,7 @@ public final class CursorOperations {
                     .toList();
             try {
                 Result _ =
-                        wait.forChange(call, leader.apply(new Command.Transaction(leader.nowMs(), List.of(), moves)));
+                        wait.forChange(call, leader.apply(new Command.AtomicAppend(leader.nowMs(), List.of(), moves)));
             } catch (ServiceException e) {
                 throw done > 0 ? e.afterPartialChange() : e;
             }
@@ -281,7 +281,7 @@ public final class CursorOperations {
                     call, leader.change(new Command.CommitCursor(log.name(), log.id(), move.cursor(), move.offset())));
         }
         Result _ =
-                wait.forChange(call, leader.apply(new Command.Transaction(leader.nowMs(), List.of(), List.of(move))));
+                wait.forChange(call, leader.apply(new Command.AtomicAppend(leader.nowMs(), List.of(), List.of(move))));
         return replica.find(log.name()).orElse(log);
     }
 

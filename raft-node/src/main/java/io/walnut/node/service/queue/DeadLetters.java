@@ -138,7 +138,7 @@ public final class DeadLetters implements AutoCloseable {
                 .map(range -> Settlement.of(
                         log.id(), dead.queue(), range, Settlement.Outcome.DEAD_LETTER, Settlement.DEFAULT_DURATION))
                 .toList();
-        var command = new Command.Transaction(leader.nowMs(), items, List.of(), settlements);
+        var command = new Command.AtomicAppend(leader.nowMs(), items, List.of(), settlements);
         if (items.isEmpty()) {
             Result _ = apply(command);
         } else {
@@ -147,7 +147,7 @@ public final class DeadLetters implements AutoCloseable {
         }
     }
 
-    private Result apply(Command.Transaction command) throws ServiceException {
+    private Result apply(Command.AtomicAppend command) throws ServiceException {
         try {
             var result = (Result.Appends) environment
                     .orTimeout(leader.apply(command), config.append().timeout())

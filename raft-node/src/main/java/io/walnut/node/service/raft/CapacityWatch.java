@@ -28,14 +28,14 @@ public final class CapacityWatch implements AutoCloseable {
     private static final Duration INTERVAL = Duration.ofMillis(250);
 
     private final RaftMember group;
-    private final GroupLeader leader;
+    private final RaftLeader leader;
     private final String nodeId;
     private final ScheduledExecutorService timer;
 
     // Owned by the thread of the timer.
     private boolean refusing;
 
-    public CapacityWatch(RaftMember group, GroupLeader leader, NodeConfig config) {
+    public CapacityWatch(RaftMember group, RaftLeader leader, NodeConfig config) {
         this.group = group;
         this.leader = leader;
         this.nodeId = config.nodeId();

@@ -71,10 +71,10 @@ public final class FreeSpaceGuard {
      */
     private boolean isAcceptedWhileFull(Command command) {
         return switch (command) {
-            case Command.Transaction transaction when !transaction.items().isEmpty() -> false;
-            case Command.Transaction transaction
-            when transaction.settlements().isEmpty()
-                    && transaction.moves().stream().allMatch(move -> move.offset() == Command.NO_CURSOR) -> true;
+            case Command.AtomicAppend atomic when !atomic.items().isEmpty() -> false;
+            case Command.AtomicAppend atomic
+            when atomic.settlements().isEmpty()
+                    && atomic.moves().stream().allMatch(move -> move.offset() == Command.NO_CURSOR) -> true;
             case Command.CreateSeries _,
                     Command.GrowSeries _,
                     Command.JoinTransaction _,

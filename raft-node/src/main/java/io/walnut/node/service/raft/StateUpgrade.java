@@ -34,7 +34,7 @@ final class StateUpgrade {
 
     private final Environment environment;
     private final RaftMember group;
-    private final GroupLeader leader;
+    private final RaftLeader leader;
     private final String nodeId;
 
     /**
@@ -46,7 +46,7 @@ final class StateUpgrade {
     private CompletableFuture<?> upgrade = CompletableFuture.completedFuture(null);
     private long nextWarningNanos;
 
-    StateUpgrade(RaftMember group, GroupLeader leader, String nodeId) {
+    StateUpgrade(RaftMember group, RaftLeader leader, String nodeId) {
         this.environment = group.environment();
         this.nextWarningNanos = environment.nanoTime();
         this.group = group;
@@ -54,7 +54,7 @@ final class StateUpgrade {
         this.nodeId = nodeId;
     }
 
-    /** See {@link GroupLeader#requireStateVersion}. */
+    /** See {@link RaftLeader#requireStateVersion}. */
     void require(int version) throws ServiceException {
         if (group.logs().version() >= version) {
             return;

@@ -24,7 +24,7 @@ public final class UpgradeFinalizer {
     private static final Duration LONGEST_POSTPONEMENT = Duration.ofDays(365);
 
     private final RaftMember group;
-    private final GroupLeader leader;
+    private final RaftLeader leader;
     private final StateUpgrade upgrade;
     private final String nodeId;
     private final Duration delay;
@@ -38,7 +38,7 @@ public final class UpgradeFinalizer {
      */
     public record Progress(int inUse, int latest, OptionalLong dueMs, long notBeforeMs, Optional<String> obstacle) {}
 
-    UpgradeFinalizer(RaftMember group, GroupLeader leader, StateUpgrade upgrade, NodeConfig config) {
+    UpgradeFinalizer(RaftMember group, RaftLeader leader, StateUpgrade upgrade, NodeConfig config) {
         this.group = group;
         this.leader = leader;
         this.upgrade = upgrade;

@@ -3,11 +3,11 @@ package io.walnut.node.raft.repair;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.state.LogsState;
 import io.walnut.node.raft.storage.Damage;
 import io.walnut.node.raft.storage.EntryTag;
-import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.raft.vote.LostEntryDetector;
 import io.walnut.wal.Batch;
 import io.walnut.wal.LsnRange;

@@ -2,11 +2,11 @@ package io.walnut.node.raft.repair;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.Rot;
 import io.walnut.node.raft.repair.EntryHistory.Proposal;
 import io.walnut.node.raft.storage.DroppedSegments;
 import io.walnut.node.raft.storage.EntryTag;
-import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.raft.vote.VotingRule;
 import io.walnut.node.raft.vote.VotingRule.Effect;
 import io.walnut.node.simulation.BrokenRule;

@@ -1,6 +1,7 @@
 package io.walnut.node.raft.repair;
 
 import com.google.common.io.Closer;
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.clean.Consensus;
 import io.walnut.node.raft.clean.MemberStore;
 import io.walnut.node.raft.clean.SpacePressure;
@@ -13,7 +14,6 @@ import io.walnut.node.raft.storage.LeaderRequest;
 import io.walnut.node.raft.storage.TermHistory;
 import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.transport.LeaderLoss;
-import io.walnut.node.raft.vote.DurableFiles;
 import io.walnut.node.raft.vote.Eligibility;
 import io.walnut.node.raft.vote.LostEntryDetector;
 import io.walnut.node.raft.vote.VotingRule;
@@ -142,7 +142,7 @@ final class SimulatedMember implements Consensus {
         run(this::open);
     }
 
-    /** Follows {@code GroupStorage.open}. */
+    /** Follows {@code RaftGroupStorage.open}. */
     private void open() throws IOException {
         RaftStorage storage = opened.register(StorageImplUtils.newRaftStorage(
                 directory.toFile(), SizeInBytes.ZERO, RaftStorage.StartupOption.RECOVER, null));

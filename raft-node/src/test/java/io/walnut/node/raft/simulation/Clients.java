@@ -3,7 +3,7 @@ package io.walnut.node.raft.simulation;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import com.google.common.util.concurrent.Uninterruptibles;
-import io.walnut.node.raft.GroupWrites;
+import io.walnut.node.raft.RaftWrites;
 import io.walnut.node.raft.simulation.Machines.Running;
 import io.walnut.node.simulation.BrokenRule;
 import io.walnut.wal.io.FaultyStorage;
@@ -62,7 +62,7 @@ final class Clients implements AutoCloseable {
 
     /** Takes either the path of appends, which stages commands and then syncs them, or that of all other commands. */
     private void write(Running leader, Random random) {
-        GroupWrites writes = leader.node().writes();
+        RaftWrites writes = leader.node().writes();
         boolean staged = random.nextInt(4) > 0;
         for (int left = 1 + random.nextInt(2); left > 0; left--) {
             Oracle.Submission submission = oracle.submitting(

@@ -2,7 +2,7 @@ package io.walnut.node.raft.snapshot;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.walnut.node.raft.vote.DurableFiles;
+import io.walnut.node.files.DurableFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
-import io.walnut.node.raft.GroupStorage;
+import io.walnut.node.raft.RaftGroupStorage;
 import io.walnut.node.raft.RecordingState;
 import io.walnut.node.raft.state.AppliedSignal;
 import io.walnut.node.raft.state.NoSkips;
@@ -250,7 +250,8 @@ class SnapshotStoreTest {
         Member(RecordingState installed) throws IOException {
             Path directory = group.resolve("member");
             AppliedSignal applied = new AppliedSignal();
-            GroupStorage storage = new GroupStorage(installed, directory, WalOptions.defaults(), applied, _ -> {});
+            RaftGroupStorage storage =
+                    new RaftGroupStorage(installed, directory, WalOptions.defaults(), applied, _ -> {});
             // The timer never gets a task, and so starts no thread.
             machine = new WalnutStateMachine(
                     installed, storage, applied, new NoSkips(), Executors.newSingleThreadScheduledExecutor(), _ -> {});

@@ -4,6 +4,7 @@ import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.vote.StartRefusedException.Reason;
 import io.walnut.node.raft.vote.VotingRule.DamageFacts;
 import io.walnut.node.raft.vote.VotingRule.MembershipFacts;

@@ -41,9 +41,9 @@ class StandbyLimitsTest {
         }
         NodeConfig config = config(0, ports, "always");
         try (RaftGroupNode voter = start(config);
-                GroupLeader leader = new GroupLeader(
+                RaftLeader leader = new RaftLeader(
                         new RatisMember(voter, Environment.system()),
-                        new GroupReplica(new RatisMember(voter, Environment.system()), "n0", directory.resolve("keys")),
+                        new RaftReplica(new RatisMember(voter, Environment.system()), "n0", directory.resolve("keys")),
                         config,
                         Runtime.getRuntime().maxMemory(),
                         new NodeMetrics());

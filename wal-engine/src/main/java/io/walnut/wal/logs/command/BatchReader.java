@@ -86,7 +86,7 @@ public final class BatchReader {
         try {
             return switch (Command.decode(command)) {
                 case Command.Append append -> append.items();
-                case Command.Transaction transaction -> transaction.items();
+                case Command.AtomicAppend atomic -> atomic.items();
                 case Command.Import batches -> batches.items();
                 case Command.ChangePages pages ->
                     pages.changes().stream()

@@ -268,7 +268,7 @@ public sealed interface Command {
     }
 
     /**
-     * Moves a cursor as a part of a {@link Transaction}.
+     * Moves a cursor as a part of an {@link AtomicAppend}.
      *
      * @param expectedOffset where the cursor must be, or {@link #ANY_OFFSET}. One that does not exist is at 0
      * @param offset where it will be, or {@link #NO_CURSOR} to remove it
@@ -280,9 +280,9 @@ public sealed interface Command {
      * Appends batches, and moves cursors or settles jobs: all of it or nothing. A log may occur only once among the batches, and a
      * cursor or a job only once. If all batches were appended before, the rest was done, too, and is not looked at.
      */
-    record Transaction(long timestampMs, List<AppendItem> items, List<CursorMove> moves, List<Settlement> settlements)
+    record AtomicAppend(long timestampMs, List<AppendItem> items, List<CursorMove> moves, List<Settlement> settlements)
             implements Command {
-        public Transaction {
+        public AtomicAppend {
             items = List.copyOf(items);
             moves = List.copyOf(moves);
             settlements = List.copyOf(settlements);
@@ -291,7 +291,7 @@ public sealed interface Command {
             }
         }
 
-        public Transaction(long timestampMs, List<AppendItem> items, List<CursorMove> moves) {
+        public AtomicAppend(long timestampMs, List<AppendItem> items, List<CursorMove> moves) {
             this(timestampMs, items, moves, List.of());
         }
     }
@@ -637,8 +637,7 @@ public sealed interface Command {
     }
 
     /**
-     * Begins the next epoch of a transactional id, and aborts its open transaction. The result is {@code Result.Initialized}. Unlike a
-     * {@link Transaction}, the transactions of such an id span several commands.
+     * Begins the next epoch of a transactional id, and aborts its open transaction. The result is {@code Result.Initialized}.
      *
      * @param timeoutMs how long each transaction may stay open; at least 1
      * @param newProducerId a random positive number, for an id that is new or has used up its epochs
@@ -802,22 +801,22 @@ public sealed interface Command {
             case Retain retain when retain.hasExactOffsets() -> StateVersion.SUPERSEDED_VALUES;
             case Compact compact when compact.forgottenEnd() > 0 -> StateVersion.KEY_VERSIONS;
             case Redeliver _ -> StateVersion.REDELIVERIES;
-            case Transaction transaction
-            when transaction.settlements().stream().anyMatch(Settlement::endsRedelivery) -> StateVersion.REDELIVERIES;
+            case AtomicAppend atomic
+            when atomic.settlements().stream().anyMatch(Settlement::endsRedelivery) -> StateVersion.REDELIVERIES;
             case Lease lease when lease.wholeTopic() -> StateVersion.TOPIC_LEASES;
-            case Transaction transaction when AppendItem.needVersions(transaction.items()) -> StateVersion.KEY_VERSIONS;
-            case Transaction transaction when AppendItem.needTopics(transaction.items()) -> StateVersion.STORED_TOPICS;
-            case Transaction transaction when !transaction.settlements().isEmpty() -> StateVersion.QUEUES;
+            case AtomicAppend atomic when AppendItem.needVersions(atomic.items()) -> StateVersion.KEY_VERSIONS;
+            case AtomicAppend atomic when AppendItem.needTopics(atomic.items()) -> StateVersion.STORED_TOPICS;
+            case AtomicAppend atomic when !atomic.settlements().isEmpty() -> StateVersion.QUEUES;
             case Configure configure
             when configure.changes().keySet().stream().anyMatch(setting -> setting.stateVersion() == 3) -> 3;
-            case Transaction transaction when AppendItem.needFlags(transaction.items()) -> 3;
+            case AtomicAppend atomic when AppendItem.needFlags(atomic.items()) -> 3;
             case Compact compact when !compact.compaction().holds().isEmpty() -> StateVersion.DELETE_HOLDS;
             case Compact compact when compact.lagMs() != Compact.ANY_LAG -> StateVersion.LAG_CHECKS;
             case EndTransaction end when end.endsEpoch() -> StateVersion.EPOCH_PER_TRANSACTION;
             case PinTransaction _ -> StateVersion.PINNED_TRANSACTIONS;
             case ChangeAccess _ -> StateVersion.ACCESS_TABLE;
             case Create _, Seal _, Trim _, Delete _, Alter _, Fence _, CommitCursor _, Upgrade _ -> 1;
-            case Transaction _, Lease _, OpenProducer _, ResolveProducer _, Configure _, Expire _, Compact _ -> 2;
+            case AtomicAppend _, Lease _, OpenProducer _, ResolveProducer _, Configure _, Expire _, Compact _ -> 2;
             case Rewind _, Retain _, ForgetProducers _ -> 3;
             case ChangePages _ -> StateVersion.ARCHIVE_PAGES;
             case ForgetDeletedLogs _ -> StateVersion.DELETED_LOGS;

@@ -14,6 +14,7 @@ import io.walnut.wal.logs.archive.PagedExtents;
 import io.walnut.wal.logs.command.Command.Alter;
 import io.walnut.wal.logs.command.Command.Append;
 import io.walnut.wal.logs.command.Command.AppendItem;
+import io.walnut.wal.logs.command.Command.AtomicAppend;
 import io.walnut.wal.logs.command.Command.CommitCursor;
 import io.walnut.wal.logs.command.Command.Compact;
 import io.walnut.wal.logs.command.Command.Configure;
@@ -27,7 +28,6 @@ import io.walnut.wal.logs.command.Command.OpenProducer;
 import io.walnut.wal.logs.command.Command.ResolveProducer;
 import io.walnut.wal.logs.command.Command.Rewind;
 import io.walnut.wal.logs.command.Command.Seal;
-import io.walnut.wal.logs.command.Command.Transaction;
 import io.walnut.wal.logs.command.Command.Trim;
 import io.walnut.wal.logs.command.Command.Upgrade;
 import io.walnut.wal.logs.gaps.Compaction;
@@ -56,7 +56,7 @@ import java.util.TreeMap;
  *  fence          | 1 |  9 | log id u64 | writer epoch i64 | name |
  *  commit cursor  | 1 | 10 | log id u64 | offset i64 | name | cursor name |
  *  upgrade        | 1 | 11 | version i64 |
- *  transaction    | 1 | 12 | timestamp i64 | items u32 | condition item ... | moves u32 | move ... |
+ *  atomic append  | 1 | 12 | timestamp i64 | items u32 | condition item ... | moves u32 | move ... |
  *  lease          | 1 | 13 | timestamp i64 | log id u64 | duration ms i64 | epoch i64 | cursor name | owner |
  *  open producer  | 1 | 14 | log id u64 | producer id u64 | epoch u32 | remove u8 |
  *  configure      | 1 | 15 | timestamp i64 | log id u64 | create u8 | changes u8 | (setting u8 | value i64) ... | name |
@@ -71,7 +71,7 @@ import java.util.TreeMap;
  *  change series  | 1 | 24 | series | changes | has attributes u8 | attributes, if so |
  *  delete series  | 1 | 25 | series |
  *  append         | 1 | 26 | timestamp i64 | all or none u8 | items u32 | flagged item ... |
- *  transaction    | 1 | 27 | timestamp i64 | items u32 | flagged item ... | moves u32 | move ... |
+ *  atomic append  | 1 | 27 | timestamp i64 | items u32 | flagged item ... | moves u32 | move ... |
  *  init           | 1 | 28 | timestamp i64 | id | timeout ms i32 | new producer id i64 | has expected u8 | producer, if so |
  *  join           | 1 | 29 | timestamp i64 | id | producer | logs u32 | log id u64 ... |
  *  end            | 1 | 30 | timestamp i64 | id | producer | commit u8 |
@@ -86,7 +86,7 @@ import java.util.TreeMap;
  *  end epoch      | 1 | 49 | as 30 | new producer id i64
  *  change access  | 1 | 50 | changes i64 | (key | value) ..., sorted by key
  *  use queues     | 1 | 51 | timestamp i64 | requests u32 | request ...; see {@link QueueCodec}
- *  transaction    | 1 | 52 | timestamp i64 | items u32 | flagged item ... | settlements
+ *  atomic append  | 1 | 52 | timestamp i64 | items u32 | flagged item ... | settlements
  *  declare topic  | 1 | 54 | series | declared u8 |
  *  fence topic    | 1 | 55 | series | writer epoch i64 |
  *  topic's queue  | 1 | 56 | timestamp i64 | series | queue | lock ms i64 | attempts i32 | back-off ms i64 | delay ms i64
@@ -372,7 +372,7 @@ final class CommandCodec {
             case Upgrade(long version) -> allocate(11, 8).putLong(version).flip();
             case Rewind(long timestampMs) ->
                 allocate(19, 8).putLong(timestampMs).flip();
-            case Transaction transaction -> transaction(transaction);
+            case AtomicAppend atomic -> atomicAppend(atomic);
             case ResolveProducer(long logId, long producerId, int epoch, long beganAt) ->
                 allocate(18, 8 + 8 + 4 + 8)
                         .putLong(logId)
@@ -544,30 +544,29 @@ final class CommandCodec {
         return parts;
     }
 
-    private static ByteBuffer transaction(Transaction transaction) {
-        boolean settles = !transaction.settlements().isEmpty();
-        ItemPrefix prefix =
-                settles || AppendItem.needFlags(transaction.items()) ? ItemPrefix.FLAGS : ItemPrefix.CONDITION;
-        int bytes = Math.addExact(8 + 4 + 4, size(transaction.items(), prefix));
-        for (Settlement settlement : transaction.settlements()) {
+    private static ByteBuffer atomicAppend(AtomicAppend atomic) {
+        boolean settles = !atomic.settlements().isEmpty();
+        ItemPrefix prefix = settles || AppendItem.needFlags(atomic.items()) ? ItemPrefix.FLAGS : ItemPrefix.CONDITION;
+        int bytes = Math.addExact(8 + 4 + 4, size(atomic.items(), prefix));
+        for (Settlement settlement : atomic.settlements()) {
             bytes += settlement.sizeBytes();
         }
-        for (CursorMove move : transaction.moves()) {
+        for (CursorMove move : atomic.moves()) {
             bytes += MOVE_BYTES + Bytes.text(move.cursor()).length;
         }
         ByteBuffer target = allocate(settles ? 52 : prefix == ItemPrefix.FLAGS ? 27 : 12, bytes)
-                .putLong(transaction.timestampMs())
-                .putInt(transaction.items().size());
-        for (AppendItem item : transaction.items()) {
+                .putLong(atomic.timestampMs())
+                .putInt(atomic.items().size());
+        for (AppendItem item : atomic.items()) {
             putFields(target, item, prefix);
             target.put(item.bytes().duplicate());
         }
         if (settles) {
-            QueueCodec.put(target, transaction.settlements());
+            QueueCodec.put(target, atomic.settlements());
             return target.flip();
         }
-        target.putInt(transaction.moves().size());
-        for (CursorMove move : transaction.moves()) {
+        target.putInt(atomic.moves().size());
+        for (CursorMove move : atomic.moves()) {
             target.putLong(move.logId())
                     .putLong(move.expectedOffset())
                     .putLong(move.offset())

@@ -19,6 +19,7 @@ import io.walnut.wal.logs.archive.PagedExtents;
 import io.walnut.wal.logs.command.Command.Alter;
 import io.walnut.wal.logs.command.Command.Append;
 import io.walnut.wal.logs.command.Command.AppendItem;
+import io.walnut.wal.logs.command.Command.AtomicAppend;
 import io.walnut.wal.logs.command.Command.CommitCursor;
 import io.walnut.wal.logs.command.Command.Compact;
 import io.walnut.wal.logs.command.Command.Configure;
@@ -32,7 +33,6 @@ import io.walnut.wal.logs.command.Command.OpenProducer;
 import io.walnut.wal.logs.command.Command.ResolveProducer;
 import io.walnut.wal.logs.command.Command.Rewind;
 import io.walnut.wal.logs.command.Command.Seal;
-import io.walnut.wal.logs.command.Command.Transaction;
 import io.walnut.wal.logs.command.Command.Trim;
 import io.walnut.wal.logs.command.Command.Upgrade;
 import io.walnut.wal.logs.command.CommandCodec.ItemPrefix;
@@ -102,7 +102,7 @@ final class CommandDecoder {
                 yield new CommitCursor(name, first, bytes.string(), offset);
             }
             case 11 -> new Upgrade(first);
-            case 12 -> new Transaction(first, items(bytes, ItemPrefix.CONDITION, 0), moves(bytes));
+            case 12 -> new AtomicAppend(first, items(bytes, ItemPrefix.CONDITION, 0), moves(bytes));
             case 13, 72 -> {
                 long logId = bytes.i64();
                 long durationMs = bytes.i64();
@@ -163,7 +163,7 @@ final class CommandDecoder {
                 boolean allOrNone = flag(bytes);
                 yield new Append(first, items(bytes, ItemPrefix.FLAGS, 1), allOrNone);
             }
-            case 27 -> new Transaction(first, items(bytes, ItemPrefix.FLAGS, 0), moves(bytes));
+            case 27 -> new AtomicAppend(first, items(bytes, ItemPrefix.FLAGS, 0), moves(bytes));
             case 28 ->
                 new Command.InitTransactions(
                         first,
@@ -207,7 +207,7 @@ final class CommandDecoder {
             case 50 -> access(first, bytes);
             case 51 -> new Command.UseQueues(first, QueueCodec.requests(bytes));
             case 52 ->
-                new Transaction(first, items(bytes, ItemPrefix.FLAGS, 0), List.of(), QueueCodec.settlements(bytes));
+                new AtomicAppend(first, items(bytes, ItemPrefix.FLAGS, 0), List.of(), QueueCodec.settlements(bytes));
             case 53 -> new Command.PinTransaction(transactionalId(bytes), producer(bytes));
             case 54 -> new Command.DeclareTopic(series(first, bytes, 1), flag(bytes));
             case 55 -> new Command.FenceTopic(series(first, bytes, 1), positive("the writer epoch", bytes.i64()));
@@ -392,7 +392,7 @@ final class CommandDecoder {
     private static List<CursorMove> moves(Bytes bytes) throws MalformedException {
         int count = bytes.i32();
         if (count < 0 || count > bytes.remaining() / CommandCodec.MOVE_BYTES) {
-            throw new MalformedException("transaction: " + count + " moves in " + bytes.remaining() + " bytes");
+            throw new MalformedException("atomic append: " + count + " moves in " + bytes.remaining() + " bytes");
         }
         var moves = new ArrayList<CursorMove>(count);
         for (int i = 0; i < count; i++) {
@@ -408,7 +408,7 @@ final class CommandDecoder {
         long epoch = bytes.i64();
         var move = new CursorMove(logId, bytes.string(), expected, offset, epoch);
         if (expected < Command.ANY_OFFSET || offset < Command.NO_CURSOR || epoch < Command.NO_EPOCH) {
-            throw new MalformedException("transaction: " + move);
+            throw new MalformedException("atomic append: " + move);
         }
         return move;
     }

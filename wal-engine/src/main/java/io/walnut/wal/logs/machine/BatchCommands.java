@@ -10,9 +10,9 @@ import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.Append;
 import io.walnut.wal.logs.command.Command.AppendItem;
+import io.walnut.wal.logs.command.Command.AtomicAppend;
 import io.walnut.wal.logs.command.Command.OpenProducer;
 import io.walnut.wal.logs.command.Command.ResolveProducer;
-import io.walnut.wal.logs.command.Command.Transaction;
 import io.walnut.wal.logs.state.LogState;
 import io.walnut.wal.logs.state.LogsById;
 import io.walnut.wal.logs.state.ProducerState;
@@ -76,33 +76,32 @@ final class BatchCommands {
         return refused != null ? refused : append(lsn, append.items(), timestampMs, byKeys);
     }
 
-    Result transaction(long lsn, Transaction transaction, long timestampMs) {
-        leaveHiddenEnds(transaction.items());
-        Map<Long, AppendOutcome> byKeys = checkKeys(transaction.items(), timestampMs);
-        Result refused = refuseAll(transaction.items(), byKeys);
+    Result appendAtomically(long lsn, AtomicAppend atomic, long timestampMs) {
+        leaveHiddenEnds(atomic.items());
+        Map<Long, AppendOutcome> byKeys = checkKeys(atomic.items(), timestampMs);
+        Result refused = refuseAll(atomic.items(), byKeys);
         if (refused != null) {
             return refused;
         }
-        long repeated = transaction.items().stream().filter(this::isRepeated).count();
-        if (repeated > 0 && repeated + byKeys.size() < transaction.items().size()) {
+        long repeated = atomic.items().stream().filter(this::isRepeated).count();
+        if (repeated > 0 && repeated + byKeys.size() < atomic.items().size()) {
             return Results.rejected(
                     Reason.MALFORMED,
-                    repeated + " of " + transaction.items().size()
+                    repeated + " of " + atomic.items().size()
                             + " batches were appended before; expected all or none: repeat a request unchanged");
         }
         if (repeated == 0) {
-            refused = transaction.settlements().isEmpty()
-                    ? cursorCommands.move(transaction.moves(), transaction.timestampMs())
-                    : queueCommands.settle(
-                            transaction.settlements(), !transaction.items().isEmpty(), transaction.timestampMs());
+            refused = atomic.settlements().isEmpty()
+                    ? cursorCommands.move(atomic.moves(), atomic.timestampMs())
+                    : queueCommands.settle(atomic.settlements(), !atomic.items().isEmpty(), atomic.timestampMs());
             if (refused != null) {
                 return refused;
             }
-            transaction.moves().stream()
+            atomic.moves().stream()
                     .filter(move -> move.offset() == Command.NO_CURSOR)
                     .forEach(move -> topicCursors.removed(move.logId(), move.cursor()));
         }
-        return append(lsn, transaction.items(), timestampMs, byKeys);
+        return append(lsn, atomic.items(), timestampMs, byKeys);
     }
 
     /**

@@ -136,8 +136,8 @@ public record HeapLimit(long bytes) {
     /** Returns an upper bound for the heap that a command adds, apart from jobs, if that can be much more than its own length. */
     public static long growthBytes(LogStateMachine state, Command command) {
         long items = switch (command) {
-            case Command.Transaction transaction ->
-                transaction.items().size() + transaction.moves().size();
+            case Command.AtomicAppend atomic ->
+                atomic.items().size() + atomic.moves().size();
             case Command.JoinTransaction join -> join.logIds().size();
 
             case Command.UseQueues use ->
@@ -230,12 +230,12 @@ public record HeapLimit(long bytes) {
                 case Command.Alter alter -> addExtras(state.catalog.log(alter.name()));
                 case Command.Fence fence -> addExtras(state.catalog.log(fence.name()));
                 case Command.Append append -> first(append.items(), this::append);
-                case Command.Transaction transaction -> {
-                    Kind refused = first(transaction.items(), this::append);
+                case Command.AtomicAppend atomic -> {
+                    Kind refused = first(atomic.items(), this::append);
                     yield refused != null
                             ? refused
                             : first(
-                                    transaction.moves(),
+                                    atomic.moves(),
                                     move -> move(state.byId.get(move.logId()), move.cursor(), move.offset()));
                 }
                 case Command.CommitCursor commit ->

@@ -19,6 +19,7 @@ import io.walnut.wal.logs.check.Violations;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.Alter;
 import io.walnut.wal.logs.command.Command.Append;
+import io.walnut.wal.logs.command.Command.AtomicAppend;
 import io.walnut.wal.logs.command.Command.CommitCursor;
 import io.walnut.wal.logs.command.Command.Compact;
 import io.walnut.wal.logs.command.Command.Configure;
@@ -32,7 +33,6 @@ import io.walnut.wal.logs.command.Command.ResolveProducer;
 import io.walnut.wal.logs.command.Command.Retain;
 import io.walnut.wal.logs.command.Command.Rewind;
 import io.walnut.wal.logs.command.Command.Seal;
-import io.walnut.wal.logs.command.Command.Transaction;
 import io.walnut.wal.logs.command.Command.Trim;
 import io.walnut.wal.logs.command.Command.Upgrade;
 import io.walnut.wal.logs.image.Image;
@@ -238,8 +238,8 @@ public final class LogStateMachine {
                             log -> logCommands.commit(log, commit.cursor(), commit.offset()));
                 case Append append -> batchCommands.append(lsn, append, clock.advanceTime(append.timestampMs()));
                 case Upgrade(long to) -> upgrade(to);
-                case Transaction transaction ->
-                    batchCommands.transaction(lsn, transaction, clock.advanceTime(transaction.timestampMs()));
+                case AtomicAppend atomic ->
+                    batchCommands.appendAtomically(lsn, atomic, clock.advanceTime(atomic.timestampMs()));
                 case OpenProducer open -> batchCommands.open(open);
                 case ResolveProducer resolve -> batchCommands.resolve(resolve);
                 case Lease lease -> {

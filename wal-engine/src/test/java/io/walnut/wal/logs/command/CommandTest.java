@@ -59,7 +59,7 @@ public class CommandTest {
             "011a 0500000000000000 00 01000000 0f 0600000000000000 0400000000000000 0500000000000000" + ITEM_HEX,
             new Command.Append(5, List.of(TIMED)),
             "011b 0500000000000000 01000000 01" + ITEM_HEX + "00000000",
-            new Command.Transaction(
+            new Command.AtomicAppend(
                     5,
                     List.of(new AppendItem(1, 7, 2, 0, 1, 3, TIMED.bytes()).withRecordTimes(RecordTimes.APPEND_TIME)),
                     List.of()),
@@ -115,7 +115,7 @@ public class CommandTest {
                                     List.of(new Settlement(2, "q", 3, 4, 5, Settlement.Outcome.RELEASE, 6, "e"))))),
             "0134 0100000000000000 00000000 01000000 "
                     + "0200000000000000 010071 0300000000000000 0400000000000000 0500000000000000 05 ffffffffffffffff 0000 ",
-            new Command.Transaction(
+            new Command.AtomicAppend(
                     1,
                     List.of(),
                     List.of(),
@@ -180,8 +180,8 @@ public class CommandTest {
             new Command.Compact(300, 7, 8, Compaction.NONE),
             new Command.Compact(
                     300, 7, new Compaction(new OffsetRanges.Builder().add(1, 3).build(), 4, 5, 6)),
-            new Command.Transaction(6, APPEND.items(), List.of(new Command.CursorMove(300, "reader", 76, 77, 5))),
-            new Command.Transaction(6, List.of(), List.of(new Command.CursorMove(1, "r", Command.ANY_OFFSET, 0, 0))),
+            new Command.AtomicAppend(6, APPEND.items(), List.of(new Command.CursorMove(300, "reader", 76, 77, 5))),
+            new Command.AtomicAppend(6, List.of(), List.of(new Command.CursorMove(1, "r", Command.ANY_OFFSET, 0, 0))),
             new Command.Lease(6, 300, "reader", "worker", 30_000, 5),
             TOPIC_LEASE,
             REDELIVER,
@@ -299,14 +299,15 @@ public class CommandTest {
                 .isEqualTo("0148" + "0600000000000000" + "2c01000000000000" + "0700000000000000" + "0500000000000000"
                         + "010072" + "010077");
         var finished = new Settlement(9, "g", 1, 2, 5, Settlement.Outcome.REDELIVERED, -1, "");
-        assertThat(List.of(REDELIVER, TOPIC_LEASE, new Command.Transaction(6, List.of(), List.of(), List.of(finished))))
+        assertThat(List.of(
+                        REDELIVER, TOPIC_LEASE, new Command.AtomicAppend(6, List.of(), List.of(), List.of(finished))))
                 .allMatch(command -> command.stateVersion() == 6);
     }
 
     @Test
     void theCommandsOfVersion2HaveTheBytesOfTheFormat() {
         assertThat(hex(new Command.Upgrade(2))).isEqualTo("010b0200000000000000");
-        assertThat(hex(new Command.Transaction(6, List.of(), List.of(new Command.CursorMove(1, "r", 2, 3, 4)))))
+        assertThat(hex(new Command.AtomicAppend(6, List.of(), List.of(new Command.CursorMove(1, "r", 2, 3, 4)))))
                 .isEqualTo("010c060000000000000000000000010000000100000000000000020000000000"
                         + "000003000000000000000400000000000000010072");
         assertThat(hex(new Command.Lease(6, 300, "r", "w", 7, 5)))
@@ -357,7 +358,7 @@ public class CommandTest {
         assertThat(hex(new Command.ResolveProducer(300, 77, 5, 6)))
                 .isEqualTo("0112" + "2c01000000000000" + "4d00000000000000" + "05000000" + "0600000000000000");
         assertThat(hex(new Command.Upgrade(2))).isEqualTo("010b" + "0200000000000000");
-        assertThat(hex(new Command.Transaction(6, List.of(), List.of(new Command.CursorMove(300, "r", 76, 77, 5)))))
+        assertThat(hex(new Command.AtomicAppend(6, List.of(), List.of(new Command.CursorMove(300, "r", 76, 77, 5)))))
                 .isEqualTo("010c" + "0600000000000000" + "00000000" + "01000000" + "2c01000000000000"
                         + "4c00000000000000" + "4d00000000000000" + "0500000000000000" + "010072");
         assertThat(hex(new Command.Lease(6, 300, "r", "w", 30_000, 5)))

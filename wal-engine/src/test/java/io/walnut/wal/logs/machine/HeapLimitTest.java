@@ -132,7 +132,7 @@ class HeapLimitTest {
                 Kind.CURSORS,
                 append(UNKNOWN, 0),
                 Kind.PRODUCERS,
-                new Command.Transaction(1, append(UNKNOWN, 0).items(), List.of()),
+                new Command.AtomicAppend(1, append(UNKNOWN, 0).items(), List.of()),
                 Kind.PRODUCERS,
                 new Command.OpenProducer(LOG, UNKNOWN, 0, false),
                 Kind.PRODUCERS,
@@ -160,7 +160,7 @@ class HeapLimitTest {
     }
 
     private static Command move(String cursor, long offset) {
-        return new Command.Transaction(
+        return new Command.AtomicAppend(
                 1, List.of(), List.of(new CursorMove(LOG, cursor, Command.ANY_OFFSET, offset, 0)));
     }
 

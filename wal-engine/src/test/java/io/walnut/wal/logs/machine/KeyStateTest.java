@@ -200,11 +200,11 @@ class KeyStateTest {
     void anAtomicAppendSkipsRepeatsAndFailsAsAWhole() {
         append(once(1));
         var move = List.of(new Command.CursorMove(1, "c", 0, 1, 0));
-        apply(new Command.Transaction(nowMs, List.of(plain(2, 1), once(1, 1, 99, 0, null)), move));
+        apply(new Command.AtomicAppend(nowMs, List.of(plain(2, 1), once(1, 1, 99, 0, null)), move));
         assertThat(state.logs().cursors("a")).isEmpty();
         assertThat(state.logs().describe("b").orElseThrow().endOffset()).isZero();
 
-        var both = new Command.Transaction(
+        var both = new Command.AtomicAppend(
                 nowMs, List.of(new AppendItem(2, 5, 1, 0, 1, 0, ByteBuffer.allocate(1)), once(1)), move);
         for (boolean retry : List.of(false, true)) {
             assertThat(apply(both))

@@ -265,7 +265,7 @@ class LogStateMachineModelTest {
         }
         Command.Append append = append(random, model);
         List<AppendItem> items = random.nextInt(4) == 0 ? List.of() : append.items();
-        return new Command.Transaction(append.timestampMs(), items, moves);
+        return new Command.AtomicAppend(append.timestampMs(), items, moves);
     }
 
     private static Command lease(Random random, NaiveLogs model) {

@@ -194,8 +194,11 @@ final class NaiveLogs {
                 yield Result.applied();
             }
             case Command.Rewind _ -> throw new UnsupportedOperationException("RewindTest has the model of times");
-            case Command.Transaction(long timestampMs, List<AppendItem> items, List<Command.CursorMove> moves, var _) ->
-                transaction(lsn, timestampMs, items, moves);
+            case Command.AtomicAppend(
+                    long timestampMs,
+                    List<AppendItem> items,
+                    List<Command.CursorMove> moves,
+                    var _) -> appendAtomically(lsn, timestampMs, items, moves);
             case Command.Lease lease -> lease(lsn, lease);
             case Command.Configure configure
             when version < 3 && configure.changes().keySet().stream().anyMatch(setting -> setting.number > 10) ->
@@ -341,7 +344,8 @@ final class NaiveLogs {
         return Objects.requireNonNull(byId(id)).policy;
     }
 
-    private Result transaction(long lsn, long timestampMs, List<AppendItem> items, List<Command.CursorMove> moves) {
+    private Result appendAtomically(
+            long lsn, long timestampMs, List<AppendItem> items, List<Command.CursorMove> moves) {
         timeMs = Math.max(timeMs, timestampMs);
         if (!items.isEmpty() && refuses(lsn, items)) {
             return refused(lsn, items);

@@ -168,7 +168,7 @@ class QueueCommandsTest {
         nowMs += 1000;
         JobRange second = take(1).getFirst();
         for (JobRange each : List.of(first, second, second)) {
-            logs.apply(new Command.Transaction(
+            logs.apply(new Command.AtomicAppend(
                     nowMs, List.of(batch(1)), List.of(), List.of(settlement(each, Outcome.ACK))));
         }
         assertThat(logs.state.logs().describe(LOG).orElseThrow().endOffset()).isEqualTo(2_000_001);
@@ -181,7 +181,7 @@ class QueueCommandsTest {
         logs.apply(new Command.Trim("jobs", LOG, 10));
         assertThat(List.of(info().offset(), info().totals().trimmed(), info().locked()))
                 .containsExactly(10L, 9L, 0L);
-        assertThat(logs.refusal(new Command.Transaction(
+        assertThat(logs.refusal(new Command.AtomicAppend(
                         nowMs, List.of(batch(1)), List.of(), List.of(settlement(jobs.between(1, 2), Outcome.ACK)))))
                 .isEqualTo(Result.Reason.LOCK_LOST);
     }
@@ -226,7 +226,7 @@ class QueueCommandsTest {
                                 new Command.CommitCursor("jobs", LOG, "q", 5),
                                 new Command.CommitCursor("jobs", LOG, "q", Command.NO_CURSOR),
                                 new Command.Lease(nowMs, LOG, "q", "owner", 1000, 0),
-                                new Command.Transaction(
+                                new Command.AtomicAppend(
                                         nowMs,
                                         List.of(),
                                         List.of(new Command.CursorMove(LOG, "q", Command.ANY_OFFSET, 5, 0))))

@@ -101,7 +101,7 @@ final class TableCommands {
                 List<Command.CursorMove> moves = LongStream.range(0, number())
                         .mapToObj(number -> new Command.CursorMove(log, "reader-" + number, -1, 0, 0))
                         .toList();
-                yield apply(new Command.Transaction(nowMs, List.of(), moves));
+                yield apply(new Command.AtomicAppend(nowMs, List.of(), moves));
             }
             case "backup" -> backUp();
             case "copy" -> copy(word(), word());
@@ -132,7 +132,7 @@ final class TableCommands {
             case "open-producer" -> new Command.OpenProducer(id(word()), number(), 1, false);
             case "cursor" -> new Command.MoveTopicCursor(nowMs, series(word()), word(), numbers(), false);
             case "move" ->
-                new Command.Transaction(
+                new Command.AtomicAppend(
                         nowMs,
                         List.of(),
                         List.of(new Command.CursorMove(id(word()), word(), -1, number(), leaseEpoch)));

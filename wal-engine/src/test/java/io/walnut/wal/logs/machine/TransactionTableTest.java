@@ -88,7 +88,7 @@ class TransactionTableTest {
     void anEndThatWasSeenDuringATransactionIsNeverAccepted(boolean commit, boolean atomic) throws Exception {
         append(item(7, 0, 0).inTransaction(), item(0, 0, 0));
         List<AppendItem> items = List.of(conditional(2, Command.NO_EPOCH));
-        Command stale = atomic ? new Command.Transaction(5, items, List.of()) : new Command.Append(5, items);
+        Command stale = atomic ? new Command.AtomicAppend(5, items, List.of()) : new Command.Append(5, items);
         assertThat(logs.refusal(stale)).isEqualTo(Reason.OFFSET_MISMATCH);
 
         logs.apply(end(commit));

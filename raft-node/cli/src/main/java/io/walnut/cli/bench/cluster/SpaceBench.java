@@ -8,7 +8,7 @@ import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.node.grpc.admin.RemoteSnapshot;
-import io.walnut.node.raft.GroupDirectories;
+import io.walnut.node.raft.RaftDirectories;
 import io.walnut.protocol.admin.v1.StorageRequest;
 import io.walnut.protocol.admin.v1.StorageServiceGrpc;
 import java.io.IOException;
@@ -133,8 +133,7 @@ final class SpaceBench {
     /** The latest snapshot links to exactly the sealed segments, whereas the WAL also has files that are prepared for appends. */
     private long sealedBytes() throws IOException {
         Path raft = node.dataDirectory().resolve("raft");
-        return size(
-                raft.resolve(GroupDirectories.in(raft).getFirst().toString()).resolve("snapshots"), ".seg");
+        return size(raft.resolve(RaftDirectories.in(raft).getFirst().toString()).resolve("snapshots"), ".seg");
     }
 
     /** Counts the links to one file once. */

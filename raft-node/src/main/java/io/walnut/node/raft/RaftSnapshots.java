@@ -22,22 +22,22 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Takes snapshots of this member, for {@link SnapshotTimer} and on request. */
-public final class GroupSnapshots implements SnapshotTimer.Member {
-    private static final Logger LOG = LoggerFactory.getLogger(GroupSnapshots.class);
+public final class RaftSnapshots implements SnapshotTimer.Member {
+    private static final Logger LOG = LoggerFactory.getLogger(RaftSnapshots.class);
 
     private final RaftServer.Division division;
     private final WalnutStateMachine stateMachine;
-    private final GroupStorage storage;
+    private final RaftGroupStorage storage;
     private final FreeSpaceMonitor disk;
     private final SnapshotStore store;
 
     /** Index up to which {@link #freeSpace} last purged the log, or -1. */
     private volatile long freedUpTo = -1;
 
-    GroupSnapshots(
+    RaftSnapshots(
             RaftServer.Division division,
             WalnutStateMachine stateMachine,
-            GroupStorage storage,
+            RaftGroupStorage storage,
             FreeSpaceMonitor disk) {
         this.division = division;
         this.stateMachine = stateMachine;

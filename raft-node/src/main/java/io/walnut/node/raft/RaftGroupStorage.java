@@ -48,8 +48,8 @@ import org.slf4j.LoggerFactory;
  * A member's files: the WAL, the snapshots and the history of terms, together with the damage found in them and the thread that
  * repairs it. Opens them in the right order, and hands the WAL to the Raft log, which closes it. Thread-safe.
  */
-public final class GroupStorage implements StateStorage {
-    private static final Logger LOG = LoggerFactory.getLogger(GroupStorage.class);
+public final class RaftGroupStorage implements StateStorage {
+    private static final Logger LOG = LoggerFactory.getLogger(RaftGroupStorage.class);
 
     private final ReplicatedState state;
     private final Path directory;
@@ -76,7 +76,7 @@ public final class GroupStorage implements StateStorage {
      * @param directory the directory of the group
      * @param onLogInstalled the last step of {@link #open}; it may throw to refuse the start
      */
-    public GroupStorage(
+    public RaftGroupStorage(
             ReplicatedState state,
             Path directory,
             WalOptions walOptions,
@@ -85,7 +85,7 @@ public final class GroupStorage implements StateStorage {
         this(state, directory, walOptions, Wal::open, applied, onLogInstalled);
     }
 
-    GroupStorage(
+    RaftGroupStorage(
             ReplicatedState state,
             Path directory,
             WalOptions walOptions,
@@ -235,13 +235,13 @@ public final class GroupStorage implements StateStorage {
         return new BatchReader.Source() {
             @Override
             public ByteBuffer readCommand(long lsn) throws IOException {
-                return GroupStorage.this.readCommand(lsn, release);
+                return RaftGroupStorage.this.readCommand(lsn, release);
             }
 
             @Override
             public @Nullable AppendItem readBatch(long logId, BatchLocation location) throws IOException {
                 try {
-                    return sharedEntries.read(GroupStorage.this::readPart, logId, location);
+                    return sharedEntries.read(RaftGroupStorage.this::readPart, logId, location);
                 } catch (WalException e) {
                     return null; // reading the whole entry reports the cause, and records any damage
                 }

@@ -16,20 +16,20 @@ import org.apache.ratis.server.impl.Applier;
 import org.apache.ratis.util.JavaUtils;
 
 /** Tells readers how recent this member's state is, and lets them wait until it is up to date. Works on any member. Thread-safe. */
-public final class GroupReads {
+public final class RaftReads {
     private final RaftServer.Division division;
     private final ReadIndex readIndex;
     private final AppliedSignal applied;
     private final MemberWatch watch;
-    private final GroupStorage storage;
+    private final RaftGroupStorage storage;
     private final RequestFailures failures;
     private final WaitingCalls calls;
 
-    GroupReads(
+    RaftReads(
             RaftServer.Division division,
             AppliedSignal applied,
             MemberWatch watch,
-            GroupStorage storage,
+            RaftGroupStorage storage,
             RequestFailures failures,
             WaitingCalls calls) {
         this.division = division;

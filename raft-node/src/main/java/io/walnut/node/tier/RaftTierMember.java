@@ -5,7 +5,7 @@ import io.walnut.node.keys.TopicTrims;
 import io.walnut.node.raft.RaftMember;
 import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.transport.FollowerFields;
-import io.walnut.node.service.raft.GroupLeader;
+import io.walnut.node.service.raft.RaftLeader;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
@@ -21,8 +21,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeoutException;
 
 /** Connects tiered storage to this node's member of the Raft group. */
-record GroupTierMember(RaftMember group, GroupLeader leader, TopicTrims trims, NodeConfig config)
-        implements TierMember {
+record RaftTierMember(RaftMember group, RaftLeader leader, TopicTrims trims, NodeConfig config) implements TierMember {
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
     /** Appends are refused when less than one segment is free. */

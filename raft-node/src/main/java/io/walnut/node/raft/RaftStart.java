@@ -33,8 +33,8 @@ import io.walnut.node.raft.transport.WalnutRpc;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.transport.wire.PeerVersions;
 import io.walnut.node.raft.vote.DivergenceGuard;
-import io.walnut.node.raft.vote.GroupKind;
 import io.walnut.node.raft.vote.LostEntryDetector;
+import io.walnut.node.raft.vote.RaftGroupKind;
 import io.walnut.node.raft.vote.RaftMeta;
 import io.walnut.node.raft.vote.StartRefusedException;
 import io.walnut.node.raft.vote.TakeoverMark;
@@ -70,7 +70,7 @@ import org.slf4j.LoggerFactory;
  * <ol>
  *   <li>{@link #start} checks the version of Ratis and the directory.
  *   <li>The constructor creates the parts that Ratis is built from, each after the parts that it uses.
- *   <li>{@link #startRatis} starts the server. Ratis calls {@link GroupStorage#open}, which recovers the log and ends with
+ *   <li>{@link #startRatis} starts the server. Ratis calls {@link RaftGroupStorage#open}, which recovers the log and ends with
  *       {@link #checkAcknowledgedEntries}. Then Ratis opens the peer port.
  *   <li>{@link #startOnRatis} creates the parts that need a running division, and starts the background work.
  * </ol>
@@ -78,8 +78,8 @@ import org.slf4j.LoggerFactory;
  * <p>One cycle is unavoidable. Ratis takes the interceptors of the peer port before it creates the division, and some of them need
  * the division. {@link Membership} and {@link #isLeader} therefore get it later, but before the port opens.
  */
-final class GroupStart {
-    private static final Logger LOG = LoggerFactory.getLogger(GroupStart.class);
+final class RaftStart {
+    private static final Logger LOG = LoggerFactory.getLogger(RaftStart.class);
 
     private static final Duration SECOND = Duration.ofSeconds(1);
     private static final Duration SKIP_INTERVAL = Duration.ofMillis(100);
@@ -91,7 +91,7 @@ final class GroupStart {
     final Watchdog watchdog;
     final ScheduledThreadPoolExecutor timer;
     final Membership members;
-    final GroupStorage storage;
+    final RaftGroupStorage storage;
     final EntrySkipping skipping;
     final WalnutStateMachine stateMachine;
     final FreeSpaceMonitor freeSpace;
@@ -113,13 +113,13 @@ final class GroupStart {
             RaftOptions options, ReplicatedState state, DamagedStart.Opener opener, Consumer<Throwable> onFailure)
             throws IOException {
         RaftLogSeam.check();
-        GroupDirectories.check(options);
+        RaftDirectories.check(options);
         DivergenceGuard.checkDirectory(options.groupDirectory());
         RaftMeta.prepare(options.groupDirectory(), options.groupId(), options.nodeId());
-        return new GroupStart(options, state, opener, onFailure).run();
+        return new RaftStart(options, state, opener, onFailure).run();
     }
 
-    private GroupStart(
+    private RaftStart(
             RaftOptions options, ReplicatedState state, DamagedStart.Opener opener, Consumer<Throwable> onFailure)
             throws IOException {
         String nodeId = options.nodeId();
@@ -132,7 +132,7 @@ final class GroupStart {
                 1, Thread.ofPlatform().daemon().name(nodeId + "-raft-timer").factory());
 
         SyncTimes syncs = new SyncTimes(options.walObserver(), System::nanoTime);
-        this.storage = new GroupStorage(
+        this.storage = new RaftGroupStorage(
                 state, directory, options.wal().withObserver(syncs), opener, applied, this::checkAcknowledgedEntries);
 
         this.lostEntries = new LostEntryDetector(directory);
@@ -236,7 +236,7 @@ final class GroupStart {
         created = division;
         members.attach(division);
         skipping.attach(division);
-        if (GroupKind.of(options.groupId()) == GroupKind.EMBEDDED) {
+        if (RaftGroupKind.of(options.groupId()) == RaftGroupKind.EMBEDDED) {
             startEmbedded(server, groupId);
         } else {
             server.start();
@@ -299,7 +299,7 @@ final class GroupStart {
                 node.waitingCalls(),
                 skipping::isBusy);
 
-        if (GroupKind.of(options.groupId()) != GroupKind.EMBEDDED) {
+        if (RaftGroupKind.of(options.groupId()) != RaftGroupKind.EMBEDDED) {
             new PeriodicTask("check the membership", () -> members.poll(changes))
                     .scheduleInOwnThread(timer, Duration.ZERO, () -> SECOND);
         }

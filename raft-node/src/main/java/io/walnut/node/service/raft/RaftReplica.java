@@ -50,7 +50,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 
 /** Reads the named logs from this node's member of the Raft group. */
-public final class GroupReplica implements LogReplica, AutoCloseable {
+public final class RaftReplica implements LogReplica, AutoCloseable {
     private final RaftMember group;
     private final LogView view;
     private final PageReader pages;
@@ -60,7 +60,7 @@ public final class GroupReplica implements LogReplica, AutoCloseable {
     private final OldCopies oldCopies;
 
     /** Starts to index keys in a directory. */
-    public GroupReplica(RaftMember group, String nodeId, Path keyDirectory) {
+    public RaftReplica(RaftMember group, String nodeId, Path keyDirectory) {
         this.group = group;
         this.view = group.logs();
         this.pages = view.pages();

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 @Tag("full")
-class GroupWritesTest {
+class RaftWritesTest {
     @TempDir
     Path directory = Path.of(".");
 
@@ -35,7 +35,7 @@ class GroupWritesTest {
                         .withElectionTimeout(LoopbackCluster.STEADY)
                         .withPeerCalls(List.of(link)))) {
             cluster.submit("before");
-            GroupWrites writes = cluster.node(cluster.awaitLeader()).writes();
+            RaftWrites writes = cluster.node(cluster.awaitLeader()).writes();
             cut.set(true);
             var waiting = writes.stage(List.of(ByteBuffer.allocate(1 << 20)), null);
             writes.sync();

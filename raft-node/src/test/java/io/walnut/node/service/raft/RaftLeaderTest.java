@@ -38,14 +38,14 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A group of one member. */
-class GroupLeaderTest {
+class RaftLeaderTest {
     @TempDir
     Path directory = Path.of(".");
 
     private NodeConfig config;
     private RaftGroupNode group;
-    private GroupReplica replica;
-    private GroupLeader leader;
+    private RaftReplica replica;
+    private RaftLeader leader;
 
     @BeforeEach
     void start() throws Exception {
@@ -71,8 +71,8 @@ class GroupLeaderTest {
         group = RaftGroupNode.start(options, failure -> {
             throw new AssertionError(failure);
         });
-        replica = new GroupReplica(new RatisMember(group, Environment.system()), "n1", directory.resolve("keys"));
-        leader = new GroupLeader(
+        replica = new RaftReplica(new RatisMember(group, Environment.system()), "n1", directory.resolve("keys"));
+        leader = new RaftLeader(
                 new RatisMember(group, Environment.system()),
                 replica,
                 config,
@@ -199,7 +199,7 @@ class GroupLeaderTest {
                 id, 0, 0, 0, 1, batch.getCrc32C(), batch.getRecords().asReadOnlyByteBuffer());
         leader.freeSpace().groupFull("the disks are full");
 
-        assertThatThrownBy(() -> leader.apply(new Command.Transaction(1, List.of(item), List.of())))
+        assertThatThrownBy(() -> leader.apply(new Command.AtomicAppend(1, List.of(item), List.of())))
                 .hasMessage("the disks are full");
         long epoch = ((Result.Leased) leader.apply(lease).join()).epoch();
         var opened = (Result.Opened)
@@ -240,7 +240,7 @@ class GroupLeaderTest {
     }
 
     private static Command move(long logId, long offset) {
-        return new Command.Transaction(
+        return new Command.AtomicAppend(
                 1,
                 List.of(),
                 List.of(new Command.CursorMove(logId, "reader", Command.ANY_OFFSET, offset, Command.NO_EPOCH)));

@@ -1,4 +1,4 @@
-package io.walnut.node.raft.vote;
+package io.walnut.node.files;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -5,19 +5,19 @@ import io.walnut.node.metrics.NodeMetrics;
 import io.walnut.node.objects.ObjectStore;
 import io.walnut.node.raft.RaftMember;
 import io.walnut.node.service.raft.CapacityWatch;
-import io.walnut.node.service.raft.GroupLeader;
-import io.walnut.node.service.raft.GroupReplica;
+import io.walnut.node.service.raft.RaftLeader;
+import io.walnut.node.service.raft.RaftReplica;
 import io.walnut.node.tier.TieredStorage;
 import java.nio.file.Path;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 /** All that a node runs for one Raft group on top of its member: the readers, the leader's side, and the background jobs. */
-public final class LogGroup implements AutoCloseable {
+public final class ReplicatedLogs implements AutoCloseable {
     private final OpenParts parts = new OpenParts();
     private final TieredStorage tier;
-    private final GroupReplica replica;
-    private final GroupLeader leader;
+    private final RaftReplica replica;
+    private final RaftLeader leader;
     private final LogMaintenance maintenance;
 
     /**
@@ -29,12 +29,12 @@ public final class LogGroup implements AutoCloseable {
     public record Resources(long heapBytes, Path groupDirectory, Path keyDirectory, Optional<ObjectStore> store) {}
 
     /** Starts the threads. Close this object before the member. */
-    public LogGroup(RaftMember member, Resources resources, NodeConfig config, NodeMetrics metrics) {
+    public ReplicatedLogs(RaftMember member, Resources resources, NodeConfig config, NodeMetrics metrics) {
         try {
             tier = parts.add(new TieredStorage(config, resources.store, member.environment()));
             member.logs().readArchiveWith(tier.reader());
-            replica = parts.add(new GroupReplica(member, config.nodeId(), resources.keyDirectory));
-            leader = parts.add(new GroupLeader(member, replica, config, resources.heapBytes, metrics));
+            replica = parts.add(new RaftReplica(member, config.nodeId(), resources.keyDirectory));
+            leader = parts.add(new RaftLeader(member, replica, config, resources.heapBytes, metrics));
             maintenance =
                     parts.add(new LogMaintenance(member, leader, replica.hiddenValues(), config, resources.heapBytes));
             parts.add(new CapacityWatch(member, leader, config));
@@ -45,11 +45,11 @@ public final class LogGroup implements AutoCloseable {
         }
     }
 
-    public GroupReplica replica() {
+    public RaftReplica replica() {
         return replica;
     }
 
-    public GroupLeader leader() {
+    public RaftLeader leader() {
         return leader;
     }
 

@@ -1,5 +1,6 @@
-package io.walnut.node.raft.vote;
+package io.walnut.node.files;
 
+import io.walnut.node.raft.vote.StartRefusedException;
 import io.walnut.node.security.OwnerOnly;
 import io.walnut.wal.io.GradualDeletion;
 import java.io.IOException;
@@ -48,7 +49,7 @@ public final class DurableFiles {
     }
 
     /** Reads a file that begins with the CRC32C of the rest, three letters and a version digit. Refuses an intact one of a newer version. */
-    static ByteBuffer readUnlessNewer(Path file, int magic) throws IOException {
+    public static ByteBuffer readUnlessNewer(Path file, int magic) throws IOException {
         ByteBuffer bytes = ByteBuffer.wrap(Files.readAllBytes(file)).order(ByteOrder.LITTLE_ENDIAN);
         if (bytes.limit() >= 2 * Integer.BYTES) {
             CRC32C crc = new CRC32C();

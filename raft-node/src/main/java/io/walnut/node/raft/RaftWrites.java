@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Futures complete in shared threads, successful ones in the thread that applies entries. Code that depends on them must not block.
  */
-public final class GroupWrites {
+public final class RaftWrites {
     private final RaftServer.Division division;
     private final WalRaftLog log;
     private final WalnutStateMachine stateMachine;
@@ -52,7 +52,7 @@ public final class GroupWrites {
             boolean staged,
             @Nullable AppendTrace trace) {}
 
-    GroupWrites(
+    RaftWrites(
             RaftServer.Division division,
             RaftOptions options,
             RequestFailures failures,

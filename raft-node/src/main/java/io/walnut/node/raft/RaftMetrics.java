@@ -17,7 +17,7 @@ import org.apache.ratis.statemachine.SnapshotInfo;
 import org.jspecify.annotations.Nullable;
 
 /** The values of a member that only its metrics need. Thread-safe. */
-public final class GroupMetrics {
+public final class RaftMetrics {
     /** A follower or learner as its leader sees it. */
     public record Follower(String id, boolean answers, long lagEntries) {}
 
@@ -34,7 +34,7 @@ public final class GroupMetrics {
     private final NonBlockingDiskValue<Long> diskBytes = new NonBlockingDiskValue<>(this::readDiskBytes);
     private final NonBlockingDiskValue<StoredSnapshot> snapshot = new NonBlockingDiskValue<>(this::readSnapshot);
 
-    public GroupMetrics(RaftGroupNode group) {
+    public RaftMetrics(RaftGroupNode group) {
         this.group = group;
     }
 

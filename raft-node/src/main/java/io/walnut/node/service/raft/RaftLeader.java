@@ -32,7 +32,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 
 /** Changes the named logs through this node's member of the Raft group, if the disks and the heaps have space for the change. */
-public final class GroupLeader implements LogLeader, AutoCloseable {
+public final class RaftLeader implements LogLeader, AutoCloseable {
     private static final String APPEND = Command.Append.class.getSimpleName();
 
     private final RaftMember group;
@@ -50,7 +50,7 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
     private final StateUpgrade upgrade;
     private final UpgradeFinalizer finalizer;
 
-    public GroupLeader(RaftMember group, LogReplica replica, NodeConfig config, long heapBytes, NodeMetrics metrics) {
+    public RaftLeader(RaftMember group, LogReplica replica, NodeConfig config, long heapBytes, NodeMetrics metrics) {
         this.group = group;
         this.replica = replica;
         this.nodeId = config.nodeId();
@@ -246,9 +246,8 @@ public final class GroupLeader implements LogLeader, AutoCloseable {
     @Override
     public CompletableFuture<Result> apply(Command command) throws ServiceException {
         freeSpace.check(command);
-        if (command instanceof Command.Transaction transaction
-                && transaction.settlements().stream()
-                        .anyMatch(each -> each.outcome() == Settlement.Outcome.DEAD_LETTER)) {
+        if (command instanceof Command.AtomicAppend atomic
+                && atomic.settlements().stream().anyMatch(each -> each.outcome() == Settlement.Outcome.DEAD_LETTER)) {
             locks.awaitRenewal();
         }
         return submit(command);

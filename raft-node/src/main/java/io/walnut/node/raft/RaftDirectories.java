@@ -1,6 +1,6 @@
 package io.walnut.node.raft;
 
-import io.walnut.node.raft.vote.GroupKind;
+import io.walnut.node.raft.vote.RaftGroupKind;
 import io.walnut.node.raft.vote.StartRefusedException;
 import io.walnut.node.raft.vote.TakeoverMark;
 import java.io.IOException;
@@ -13,10 +13,10 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** Finds the groups that have a directory, and refuses a start on the wrong one. */
-public final class GroupDirectories {
+public final class RaftDirectories {
     private static final Pattern GROUP_ID = Pattern.compile("[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}");
 
-    private GroupDirectories() {}
+    private RaftDirectories() {}
 
     /** Returns the ids of the groups in a directory, which may be missing. */
     public static List<UUID> in(Path directory) throws IOException {
@@ -46,7 +46,7 @@ public final class GroupDirectories {
         if (groups.isEmpty()
                 && !options.seeds().joins()
                 && options.peers().size() == 1
-                && GroupKind.of(options.groupId()) == GroupKind.PROMOTED) {
+                && RaftGroupKind.of(options.groupId()) == RaftGroupKind.PROMOTED) {
             throw new IOException(
                     options.directory() + " holds no logs, but cluster.id is that of a promoted directory;"
                             + " set node.data-dir to that directory");
@@ -70,13 +70,13 @@ public final class GroupDirectories {
 
     private static IOException refusal(RaftOptions options, UUID existing) {
         Path directory = options.directory();
-        return switch (GroupKind.of(existing)) {
+        return switch (RaftGroupKind.of(existing)) {
             case EMBEDDED ->
                 new IOException(directory + " holds embedded logs, not those of a cluster; run 'walnut promote' first");
             case PROMOTING ->
                 new IOException(directory + " holds logs whose promotion was interrupted; run 'walnut promote' again");
             case ORDINARY, PROMOTED ->
-                GroupKind.of(options.groupId()) == GroupKind.EMBEDDED
+                RaftGroupKind.of(options.groupId()) == RaftGroupKind.EMBEDDED
                         ? new IOException(directory + " belongs to a member of a cluster and cannot be opened embedded;"
                                 + " start it with 'walnut server' and use Walnut.connect")
                         : new StartRefusedException(
@@ -84,7 +84,7 @@ public final class GroupDirectories {
                                 directory,
                                 "holds the log of another cluster: found the group " + existing + ", expected "
                                         + options.groupId()
-                                        + (GroupKind.of(options.groupId()) == GroupKind.PROMOTED
+                                        + (RaftGroupKind.of(options.groupId()) == RaftGroupKind.PROMOTED
                                                 ? ". After a takeover or a restore, a member of the old cluster can join only with an empty directory"
                                                 : ""));
         };

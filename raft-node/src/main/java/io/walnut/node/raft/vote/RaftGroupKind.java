@@ -6,7 +6,7 @@ import java.util.UUID;
  * Where a group comes from, encoded in its id. An empty member needs the correct id to take part at all, so
  * no mistake in its configuration can hide the kind from it. The special ids are UUIDs of version 8 with a fixed first half.
  */
-public enum GroupKind {
+public enum RaftGroupKind {
     /** All members began empty. */
     ORDINARY,
     /** The only member runs inside a service and has no port. */
@@ -25,7 +25,7 @@ public enum GroupKind {
     public static final UUID EMBEDDED_ID = new UUID(MARK + 1, VARIANT);
     public static final UUID PROMOTING_ID = new UUID(MARK + 2, VARIANT);
 
-    public static GroupKind of(UUID groupId) {
+    public static RaftGroupKind of(UUID groupId) {
         if (groupId.equals(EMBEDDED_ID)) {
             return EMBEDDED;
         }
