@@ -139,7 +139,7 @@ final class LogMaintenance implements AutoCloseable {
     private void correctTime() {
         if (rewinding.isDone()
                 && dueRewind()
-                        .filter(rewind -> rewind.stateVersion() <= group.logs().version())
+                        .filter(rewind -> group.logs().supports(rewind.stateVersion()))
                         .isPresent()) {
             rewinding = retention.rewind(this::dueRewind);
         }

@@ -15,7 +15,7 @@ import io.walnut.wal.logs.state.CursorState;
 @ArchTag("full")
 @AnalyzeClasses(
         packages = {"io.walnut.cli", "io.walnut.node", "io.walnut.wal.logs", "io.walnut.wal.store"},
-        importOptions = {ImportOption.DoNotIncludeTests.class, LatestVersionRuleTest.NoTestJars.class})
+        importOptions = {ImportOption.DoNotIncludeTests.class, StateVersionRulesTest.NoTestJars.class})
 class StateInternalsRuleTest {
     @ArchTest
     static final ArchRule theStateIsReachedOnlyThroughTheStateMachine = classes()

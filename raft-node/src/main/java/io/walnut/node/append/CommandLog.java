@@ -71,7 +71,7 @@ public final class CommandLog implements EntryLog<Result.AppendOutcome> {
     }
 
     private boolean isSupported(Command command) {
-        return view.version() >= command.stateVersion();
+        return view.supports(command.stateVersion());
     }
 
     private static <T> CompletableFuture<T> refuse(CommandRefusedException.Reason reason) {

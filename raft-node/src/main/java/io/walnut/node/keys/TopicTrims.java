@@ -76,7 +76,7 @@ public final class TopicTrims {
     /** Returns the topic of a log whose trims must be prepared. */
     public Optional<KnownTopic> topicOf(long logId) {
         LogStateMachine state = pages.state();
-        return state.version() >= StateVersion.SUPERSEDED_VALUES
+        return state.supports(StateVersion.SUPERSEDED_VALUES)
                         && state.logs().policy(logId).findsKeys()
                 ? HiddenValues.topicOf(state, logId)
                 : Optional.empty();

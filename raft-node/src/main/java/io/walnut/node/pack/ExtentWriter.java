@@ -52,7 +52,7 @@ public final class ExtentWriter {
      * Makes this writer erase dead records from the batches added from now on: those before the extent, and those that the log has removed.
      */
     public ExtentWriter withoutDeadRecords(LogStateMachine state) {
-        if (state.version() >= StateVersion.REDUCED_ENTRIES) {
+        if (state.supports(StateVersion.REDUCED_ENTRIES)) {
             state.batches()
                     .keptSpan(logId)
                     .ifPresent(log ->

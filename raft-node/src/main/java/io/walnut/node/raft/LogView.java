@@ -62,6 +62,11 @@ public final class LogView {
         return replicated.state().logs().cursors(name);
     }
 
+    /** See {@code LogStateMachine.supports}. */
+    public boolean supports(int feature) {
+        return replicated.state().supports(feature);
+    }
+
     /** Returns the version of the state, which says which commands all members know. */
     public int version() {
         return replicated.state().version();

@@ -337,12 +337,12 @@ final class KeyCompaction {
             throw new ConcurrentModificationException(
                     "another leader has compacted the log meanwhile; compact it again");
         }
-        boolean stateChecksLag = pages.state().version() >= StateVersion.LAG_CHECKS;
+        boolean stateChecksLag = pages.state().supports(StateVersion.LAG_CHECKS);
         if (!stateChecksLag && pages.state().logs().policy(logId).minCompactionLagMs() > policy.minCompactionLagMs()) {
             throw new ConcurrentModificationException(
                     "the compaction lag of the log was raised meanwhile; compact it again");
         }
-        if (pages.state().version() >= StateVersion.DELETE_HOLDS) {
+        if (pages.state().supports(StateVersion.DELETE_HOLDS)) {
             stored = holds();
             unstored.remove(logId);
         } else {
@@ -353,7 +353,7 @@ final class KeyCompaction {
                 policy.keepDeletesMs(),
                 stateChecksLag ? policy.minCompactionLagMs() : Command.Compact.ANY_LAG,
                 before.withRemoved(dead.build()).withHolds(stored),
-                pages.state().version() >= StateVersion.KEY_VERSIONS ? forgottenEnd : 0));
+                pages.state().supports(StateVersion.KEY_VERSIONS) ? forgottenEnd : 0));
         dead = new OffsetRanges.Builder();
         forgottenEnd = 0;
     }

@@ -136,7 +136,7 @@ public final class RetentionScheduler implements AutoCloseable {
 
     private void asLeader(Runnable work) {
         try {
-            if (leads.getAsBoolean() && pages.state().version() >= StateVersion.SETTINGS) {
+            if (leads.getAsBoolean() && pages.state().supports(StateVersion.SETTINGS)) {
                 work.run();
             }
         } catch (CompletionException e) { // the leader has changed, or no majority answers

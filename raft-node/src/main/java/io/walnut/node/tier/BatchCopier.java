@@ -87,7 +87,7 @@ final class BatchCopier {
     /** The slot orders the records of a key across partitions. In older states, only a log with a history keeps it, so that earlier releases can read the other packs. */
     private BatchLocation archived(Wanted next) {
         BatchLocation at = next.batch;
-        return member.state().version() >= StateVersion.ARCHIVED_SLOTS
+        return member.state().supports(StateVersion.ARCHIVED_SLOTS)
                         || member.state().logs().policy(next.extent.logId()).indexKeys()
                 ? at
                 : new BatchLocation(

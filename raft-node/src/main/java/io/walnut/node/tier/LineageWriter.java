@@ -132,7 +132,7 @@ final class LineageWriter {
     Lineage read(TierMember.Round round) throws IOException {
         List<String> names = new ArrayList<>();
         store.list(Lineage.folder(round.history()), names::add);
-        var lineage = new Lineage(names, barred(), member.state().version() < StateVersion.LINEAGE);
+        var lineage = new Lineage(names, barred(), !member.state().supports(StateVersion.LINEAGE));
         requireCurrent(round);
         List<PackId> foreign = lineage.foreignMarks();
         if (!foreign.isEmpty() && problems.sharing().isEmpty()) {

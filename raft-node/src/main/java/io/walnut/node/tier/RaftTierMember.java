@@ -29,7 +29,7 @@ record RaftTierMember(RaftMember group, RaftLeader leader, TopicTrims trims, Nod
 
     /** Returns empty unless this member leads a cluster that can have archived records. */
     Optional<Round> round() {
-        if (!group.isReadyLeader() || state().version() < StateVersion.ARCHIVE) {
+        if (!group.isReadyLeader() || !state().supports(StateVersion.ARCHIVE)) {
             return Optional.empty();
         }
         String history = group.history();

@@ -186,7 +186,7 @@ public final class Cleaner {
 
     /** Whether every program that may receive this member's files can read reduced entries. */
     public boolean mayReduce() {
-        return store.state() instanceof LogsState && store.state().version() >= StateVersion.REDUCED_ENTRIES;
+        return store.state() instanceof LogsState && store.state().supports(StateVersion.REDUCED_ENTRIES);
     }
 
     /**

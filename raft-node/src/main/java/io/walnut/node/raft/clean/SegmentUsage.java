@@ -179,7 +179,7 @@ final class SegmentUsage implements LogStateMachine.Listener {
 
     /** A cleaned segment shows how far off the estimate is. Without this correction, it might be cleaned again and again. */
     private long liveBytes(long contentBytes, LiveCount count, Content known) {
-        boolean canShrinkNow = known.records() == Content.UNKNOWN && state.version() >= StateVersion.REDUCED_ENTRIES;
+        boolean canShrinkNow = known.records() == Content.UNKNOWN && state.supports(StateVersion.REDUCED_ENTRIES);
         return known.estimatedBytes() <= 0 || canShrinkNow
                 ? count.bytes
                 : (long) Math.ceil((double) contentBytes * count.bytes / known.estimatedBytes());

@@ -237,7 +237,7 @@ public final class EntrySkipping implements SkipRule {
 
     private void decide() throws IOException, InterruptedException {
         long lastIndex = division().getRaftLog().getNextIndex() - 1;
-        boolean allCanSkip = state.version() >= StateVersion.SKIPPED_ENTRIES;
+        boolean allCanSkip = state.supports(StateVersion.SKIPPED_ENTRIES);
         switch (SkipDecision.of(members.members(), reports(), allCanSkip, forced)) {
             case SkipDecision.Skip(boolean proven) -> {
                 decided = new Range(requested, lastIndex);

@@ -107,7 +107,7 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
             CompletableFuture<LogStateMachine> loaded = latest;
             if (maintenance == null && !closed && directory != null && loaded.state() == Future.State.SUCCESS) {
                 LogStateMachine state = loaded.resultNow();
-                if (state.version() >= StateVersion.INDEX_FILES) {
+                if (state.supports(StateVersion.INDEX_FILES)) {
                     attach(state, null);
                 }
             }

@@ -36,6 +36,11 @@ public interface ReplicatedState {
         return 1;
     }
 
+    /** See {@code LogStateMachine.supports}. Does not block. */
+    default boolean supports(int feature) {
+        return version() >= feature;
+    }
+
     /** Writes the state. */
     void save(OutputStream out) throws IOException;
 

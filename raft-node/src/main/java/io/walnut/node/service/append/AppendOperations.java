@@ -497,7 +497,7 @@ public final class AppendOperations {
         if (producer != null) {
             ArgumentChecks.checkOffset(producer.beganAt().orElse(0));
             BatchCheck.check(producer, batch.count());
-            if (producer.transactional() && replica.stateVersion() < StateVersion.TRANSACTIONS) {
+            if (producer.transactional() && !replica.supports(StateVersion.TRANSACTIONS)) {
                 // The state would refuse the whole entry, including the batches of other clients.
                 throw ServiceException.rejected(new Result.Rejection(
                         Result.Reason.UNKNOWN_TRANSACTION,
@@ -512,7 +512,7 @@ public final class AppendOperations {
             throw ServiceException.invalid("writer epoch " + Long.toUnsignedString(batch.writerEpoch())
                     + " exceeds the largest one, " + Long.MAX_VALUE);
         }
-        if (replica.stateVersion() < StateVersion.HIDDEN_RECORDS) {
+        if (!replica.supports(StateVersion.HIDDEN_RECORDS)) {
             refuseBehindTransaction(batch, log);
         }
 
@@ -529,7 +529,7 @@ public final class AppendOperations {
                 condition(batch),
                 batch.writerEpoch(),
                 producer != null && producer.transactional(),
-                replica.stateVersion() >= StateVersion.RECORD_TIMES ? checked.times : RecordTimes.UNKNOWN,
+                replica.supports(StateVersion.RECORD_TIMES) ? checked.times : RecordTimes.UNKNOWN,
                 sent == null ? KeyChecks.NONE : keys.checks(call, batch, sent, log, policy));
     }
 
@@ -571,7 +571,7 @@ public final class AppendOperations {
 
     /** The Kafka port has compared the batch with the limit of its topic, which takes the place of the configured ones. */
     private Checked check(NewBatch batch, NewBatch.Transcoder transcoder, LogPolicy policy) throws ServiceException {
-        int maxBytes = replica.stateVersion() >= StateVersion.LARGE_BATCHES ? largestBatchBytes : limits.batchBytes();
+        int maxBytes = replica.supports(StateVersion.LARGE_BATCHES) ? largestBatchBytes : limits.batchBytes();
         NewBatch.KafkaRecords kafka = transcoder.open(policy, maxBytes);
         var check = new BatchCheck(maxBytes, policy);
         NewBatch.Summary summary = policy.codec() == 0 && batch.sizeBytes() <= maxBytes ? kafka.inspect() : null;
@@ -588,7 +588,7 @@ public final class AppendOperations {
     /** Older releases cannot read such batches. While the cluster cannot switch, appends go on in Walnut's own encoding. */
     private boolean canStoreKafkaBatches(boolean worthAnUpgrade) {
         if (worthAnUpgrade
-                && replica.stateVersion() < StateVersion.KAFKA_BATCHES
+                && !replica.supports(StateVersion.KAFKA_BATCHES)
                 && environment.nanoTime() - nextUpgradeNanos >= 0) {
             nextUpgradeNanos = environment.nanoTime() + UPGRADE_RETRY_NANOS;
             try {
@@ -597,7 +597,7 @@ public final class AppendOperations {
                 return false;
             }
         }
-        return replica.stateVersion() >= StateVersion.KAFKA_BATCHES;
+        return replica.supports(StateVersion.KAFKA_BATCHES);
     }
 
     private long condition(NewBatch batch) {
@@ -605,13 +605,13 @@ public final class AppendOperations {
             return batch.expectedOffset().getAsLong(); // such a batch cannot be appended twice anyway
         }
         NewBatch.Stamp producer = batch.producer();
-        if (producer != null && producer.anySequence() && replica.stateVersion() >= StateVersion.ANY_SEQUENCE) {
+        if (producer != null && producer.anySequence() && replica.supports(StateVersion.ANY_SEQUENCE)) {
             return Command.ANY_SEQUENCE;
         }
         return producer != null
                         && producer.beganAt().isPresent()
                         && producer.sequence() == 0
-                        && replica.stateVersion() > 1
+                        && replica.supports(StateVersion.SETTINGS)
                 ? AppendItem.producerBeganAt(producer.beganAt().getAsLong())
                 : Command.ANY_OFFSET;
     }

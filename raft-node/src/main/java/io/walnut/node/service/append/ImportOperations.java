@@ -139,7 +139,7 @@ public final class ImportOperations {
     AppendItem item(long logId, LogPolicy policy, long epoch, RecordPage.Run batch, long sequence)
             throws ServiceException {
         // A log can have records with a time to live from when it was still compacted by key.
-        var check = replica.stateVersion() >= StateVersion.LARGE_BATCHES
+        var check = replica.supports(StateVersion.LARGE_BATCHES)
                 ? new BatchCheck(config.largestBatchBytes(), ANY_RECORD)
                 : new BatchCheck(config.limits().batchBytes(), ANY_RECORD);
         RecordTimes times = check.check(batch.bytes(), batch.count(), batch.crc32c());

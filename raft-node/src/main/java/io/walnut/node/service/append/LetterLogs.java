@@ -57,7 +57,7 @@ public final class LetterLogs {
         String topic = catalog.names().topicOrLog(log);
         LogInfo roster = replica.find(ROSTER_PREFIX + group).orElse(null);
         if (roster == null
-                || replica.stateVersion() < StateVersion.QUEUE_CONTROLS
+                || !replica.supports(StateVersion.QUEUE_CONTROLS)
                 || !call.may(ServiceOperation.LEASE_CURSOR, roster.name())
                 || catalog.attributes(roster.id()).deadLetterLogs().contains(topic)) {
             return;

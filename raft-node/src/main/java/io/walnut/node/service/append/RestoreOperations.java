@@ -327,7 +327,7 @@ public final class RestoreOperations {
         if (keepMs < 0) {
             throw ServiceException.invalid("the time to keep entries is " + keepMs + " ms; expected 0 or more");
         }
-        if (replica.stateVersion() >= StateVersion.BACKUP_MARKS) {
+        if (replica.supports(StateVersion.BACKUP_MARKS)) {
             long untilMs = keepMs == 0 ? 0 : Compaction.after(leader.nowMs(), keepMs);
             apply(call, new Command.MarkBackup(new BackupMark(location, index, fingerprint, untilMs)));
         }

@@ -187,7 +187,7 @@ public final class DeleteOperations {
     /** The logs of the Kafka port and of an unfinished restore are of no use without the program that has written them. */
     private boolean isRecoverable(LogSeries series) {
         String first = series.logName(0);
-        return replica.stateVersion() >= StateVersion.SOFT_DELETES
+        return replica.supports(StateVersion.SOFT_DELETES)
                 && !first.startsWith(ServiceOperation.INTERNAL_PREFIX)
                 && !LogName.isOfRestore(first)
                 && !leader.isFull()

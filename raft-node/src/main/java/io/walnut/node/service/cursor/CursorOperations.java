@@ -276,7 +276,7 @@ public final class CursorOperations {
                 move.offset() == Command.NO_CURSOR ? ServiceOperation.DELETE_GROUP : ServiceOperation.MOVE_CURSOR,
                 move.cursor());
         boolean conditional = move.expectedOffset() != Command.ANY_OFFSET || move.leaseEpoch() != Command.NO_EPOCH;
-        if (!conditional && replica.stateVersion() < StateVersion.SETTINGS) {
+        if (!conditional && !replica.supports(StateVersion.SETTINGS)) {
             return wait.forChange(
                     call, leader.change(new Command.CommitCursor(log.name(), log.id(), move.cursor(), move.offset())));
         }
@@ -336,7 +336,7 @@ public final class CursorOperations {
     }
 
     private boolean mayExtendToTopic(CallContext call, LogInfo log, String cursor) {
-        return replica.stateVersion() >= StateVersion.TOPIC_LEASES
+        return replica.supports(StateVersion.TOPIC_LEASES)
                 && replica.topics()
                         .of(log.name())
                         .filter(topic -> !topic.state().cursors().contains(cursor)

@@ -87,10 +87,9 @@ public final class KeyLookups {
         if (topic == null && (part != null || batch.routedBy() > 0)) {
             requireNoGapBefore(call, log, batch);
         }
-        int routedBy =
-                batch.routedBy() > 0 && replica.stateVersion() >= StateVersion.BOUNDARIES && hasRecordKey(records)
-                        ? batch.routedBy()
-                        : 0;
+        int routedBy = batch.routedBy() > 0 && replica.supports(StateVersion.BOUNDARIES) && hasRecordKey(records)
+                ? batch.routedBy()
+                : 0;
         if (!batch.hasKeys() && !policy.findsKeys() && topic == null && routedBy == 0) {
             return KeyChecks.NONE;
         }
@@ -196,7 +195,7 @@ public final class KeyLookups {
     /** Returns the size of the log's topic if the log is the home of all keys of a batch, and otherwise 0. */
     private int homeSize(LogInfo log, ByteBuffer records) {
         int number = LogName.partitionNumber(log.name());
-        int size = number < 0 || replica.stateVersion() < StateVersion.KEY_VERSIONS
+        int size = number < 0 || !replica.supports(StateVersion.KEY_VERSIONS)
                 ? 0
                 : replica.topics().partitions(LogName.parent(log.name()));
         try {

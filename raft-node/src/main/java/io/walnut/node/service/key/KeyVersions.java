@@ -52,7 +52,7 @@ public final class KeyVersions {
     }
 
     public Start start(LogSeries series) throws ServiceException {
-        if (replica.stateVersion() < StateVersion.KEY_VERSIONS) {
+        if (!replica.supports(StateVersion.KEY_VERSIONS)) {
             return new Start(-1, -1, List.of());
         }
         long seenLsn = replica.appliedIndex();

@@ -155,7 +155,7 @@ public final class DeletedLogOperations {
             if (find(name, id).isEmpty() || !replica.deletedLogs().contents(id).equals(Optional.of(checked))) {
                 throw changing(name);
             }
-            boolean renews = replica.stateVersion() >= StateVersion.RETURNED_LOCKS;
+            boolean renews = replica.supports(StateVersion.RETURNED_LOCKS);
             return leader.change(renews ? undelete.renewingLocks(leader.nowMs()) : undelete)
                     .whenComplete((_, _) -> inFlight.remove(id));
         } catch (ServiceException | RuntimeException e) {

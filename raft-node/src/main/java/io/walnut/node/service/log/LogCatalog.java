@@ -121,6 +121,11 @@ public final class LogCatalog {
         leader.requireStateVersion(version);
     }
 
+    /** See {@code LogStateMachine.supports}. */
+    public boolean supports(int feature) {
+        return replica.supports(feature);
+    }
+
     public int stateVersion() {
         return replica.stateVersion();
     }
@@ -185,7 +190,7 @@ public final class LogCatalog {
             if (needed > StateVersion.SETTINGS) {
                 if (setting.getValue() != 0) {
                     leader.requireStateVersion(needed);
-                } else if (replica.stateVersion() < needed) {
+                } else if (!replica.supports(needed)) {
                     kept.remove(setting.getKey());
                 }
             }

@@ -112,7 +112,7 @@ public final class ProducerOperations {
 
     /** Returns whether the state supports {@link Command#ANY_SEQUENCE}. */
     public boolean acceptsAnySequence() {
-        return replica.stateVersion() >= StateVersion.ANY_SEQUENCE;
+        return replica.supports(StateVersion.ANY_SEQUENCE);
     }
 
     /**

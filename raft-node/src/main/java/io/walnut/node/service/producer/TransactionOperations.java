@@ -123,7 +123,7 @@ public final class TransactionOperations {
 
     /** Returns whether the state supports {@link #endEpoch}. */
     public boolean canEndEpochs() {
-        return replica.stateVersion() >= StateVersion.EPOCH_PER_TRANSACTION;
+        return replica.supports(StateVersion.EPOCH_PER_TRANSACTION);
     }
 
     /** Lets a transaction append to logs, and opens it if necessary. No log joins if one is missing, or the caller may not append to it. */
@@ -159,7 +159,7 @@ public final class TransactionOperations {
 
     /** Returns whether the state supports {@link #pin}. */
     public boolean canPin() {
-        return replica.stateVersion() >= StateVersion.PINNED_TRANSACTIONS;
+        return replica.supports(StateVersion.PINNED_TRANSACTIONS);
     }
 
     /** See {@link Command.PinTransaction}. Durable on a majority on return. */

@@ -266,7 +266,7 @@ public final class DeadLetters implements AutoCloseable {
 
     /** The cluster has accepted these records before, so the configured limits do not apply again. */
     private RecordTimes check(LogPolicy policy, ByteBuffer batch, int count) throws ServiceException {
-        int maxBytes = replica.stateVersion() >= StateVersion.LARGE_BATCHES
+        int maxBytes = replica.supports(StateVersion.LARGE_BATCHES)
                 ? config.largestBatchBytes()
                 : config.limits().batchBytes();
         return new BatchCheck(maxBytes, policy).check(batch, count, BatchCheck.crc32c(batch));

@@ -174,9 +174,7 @@ public final class JobOperations {
                 locked,
                 queue,
                 leader.nowMs(),
-                replica.stateVersion() >= StateVersion.QUEUE_CONTROLS
-                        ? Settlement.Outcome.DEFER
-                        : Settlement.Outcome.UNDO,
+                replica.supports(StateVersion.QUEUE_CONTROLS) ? Settlement.Outcome.DEFER : Settlement.Outcome.UNDO,
                 queues.settings(locked.log(), queue)
                         .filter(settings -> !settings.deadLetterLog().isEmpty())
                         .isPresent());
@@ -391,7 +389,7 @@ public final class JobOperations {
             }
             settlements.add(settlement(call, series, queue, answer));
         }
-        if (replica.stateVersion() < StateVersion.QUEUES) {
+        if (!replica.supports(StateVersion.QUEUES)) {
             throw QueueOperations.notFound(name, queue);
         }
         if (!results.isEmpty()) {

@@ -76,7 +76,7 @@ public final class LockRenewal {
             LongPredicate endangered = expiryMs -> all || (expiryMs >= nowMs - gapMs && expiryMs <= nowMs + gapMs);
             renewalTerm = group.term();
             lastStepMs = NO_STEP;
-            boolean needed = replica.stateVersion() >= StateVersion.LOCK_RENEWAL
+            boolean needed = replica.supports(StateVersion.LOCK_RENEWAL)
                     && replica.queues().hasJobs();
             renewal = needed
                     ? CompletableFuture.supplyAsync(() -> renewAll(endangered), group.environment()::startVirtual)

@@ -205,7 +205,7 @@ public final class RaftLeader implements LogLeader, AutoCloseable {
         } catch (ServiceException e) {
             return CompletableFuture.failedFuture(e);
         }
-        boolean hasId = requestId != 0 && replica.stateVersion() >= StateVersion.SETTINGS;
+        boolean hasId = requestId != 0 && replica.supports(StateVersion.SETTINGS);
         Command create = !hasId && settings.values().stream().allMatch(value -> value == 0)
                 ? new Command.Create(nowMs, name)
                 : new Command.Configure(nowMs, name, requestId, true, settings);

@@ -385,6 +385,11 @@ public final class RaftReplica implements LogReplica, AutoCloseable {
     }
 
     @Override
+    public boolean supports(int feature) {
+        return view.supports(feature);
+    }
+
+    @Override
     public int stateVersion() {
         return view.version();
     }

@@ -136,7 +136,7 @@ final class StateUpgrade {
             }
         } else if (supported.obstacle(wanted).isEmpty()) {
             propose(wanted);
-        } else if (group.logs().version() < StateVersion.SETTINGS
+        } else if (!group.logs().supports(StateVersion.SETTINGS)
                 && supportSettings.equals(supported.byMember().keySet())) {
             propose(StateVersion.SETTINGS);
         } else if (environment.nanoTime() - nextWarningNanos >= 0) {

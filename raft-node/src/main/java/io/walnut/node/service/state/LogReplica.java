@@ -151,7 +151,10 @@ public interface LogReplica {
     /** Returns the users and ACLs. Do not keep the table, because a snapshot may replace it. */
     AccessTable access();
 
-    /** Returns the version of the state, which says which commands every node knows. */
+    /** See {@code LogStateMachine.supports}. */
+    boolean supports(int feature);
+
+    /** Returns the version of the state, for reports. */
     int stateVersion();
 
     /** Returns the random id that distinguishes this cluster from its copies. */

@@ -95,7 +95,7 @@ public final class TopicOperations {
                     name,
                     count,
                     settings,
-                    catalog.stateVersion() >= StateVersion.TOPIC_DECLARATIONS
+                    catalog.supports(StateVersion.TOPIC_DECLARATIONS)
                             ? LogAttributes.NONE.withRequestId(requestId)
                             : LogAttributes.NONE);
         } catch (ServiceException e) {

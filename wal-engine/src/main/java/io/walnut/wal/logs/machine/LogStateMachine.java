@@ -360,7 +360,12 @@ public final class LogStateMachine {
         return Result.applied();
     }
 
-    /** Returns the version of the state, which says which commands may be used. */
+    /** Returns whether commands may use a feature, which is a constant of {@link StateVersion}. */
+    public boolean supports(int feature) {
+        return version() >= feature;
+    }
+
+    /** Returns the version of the state. To find out what it can do, use {@link #supports}. */
     public int version() {
         return applied.version();
     }

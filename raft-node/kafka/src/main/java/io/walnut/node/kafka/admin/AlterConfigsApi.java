@@ -199,7 +199,7 @@ final class AlterConfigsApi {
             LogCatalog.authorize(call, ServiceOperation.ALTER, series, 0);
             TopicDeclaration before = TopicDeclaration.read(logs, topic);
             TopicDeclaration after = change.apply(before);
-            LogAttributes.Kafka attributes = after.toAttributes(logs.stateVersion());
+            LogAttributes.Kafka attributes = after.toAttributes(logs::supports);
             if (!validateOnly) {
                 alters.alter(
                         call.withRequest(() -> new TreeMap<>(attributes.configs()).toString()),
@@ -248,7 +248,7 @@ final class AlterConfigsApi {
         for (Topic topic : changedBy(defaults)) {
             TopicDeclaration before = TopicDeclaration.read(logs, topic);
             try {
-                var _ = before.with(before.own(), defaults).toAttributes(logs.stateVersion());
+                var _ = before.with(before.own(), defaults).toAttributes(logs::supports);
             } catch (InvalidConfigurationException e) {
                 throw new InvalidConfigurationException(
                         "the defaults do not fit topic '" + topic.name() + "': " + e.getMessage(), e);

@@ -80,7 +80,7 @@ final class ReassignmentApi {
             return;
         }
         int factor = factorOf(assignments);
-        if (logs.stateVersion() < StateVersion.TOPIC_DECLARATIONS) {
+        if (!logs.supports(StateVersion.TOPIC_DECLARATIONS)) {
             throw new PolicyViolationException("a replication factor needs version " + StateVersion.TOPIC_DECLARATIONS
                     + " of the state, but the cluster has version " + logs.stateVersion()
                     + "; try again when the upgrade is finalized");

@@ -116,7 +116,7 @@ final class TopicChangeApi {
         if (!validateOnly) {
             logs.requireSeries(); // must come first: the attributes depend on the state version
         }
-        LogAttributes.Kafka attributes = declared.toAttributes(logs.stateVersion());
+        LogAttributes.Kafka attributes = declared.toAttributes(logs::supports);
         if (validateOnly) {
             LogCatalog.authorize(call, ServiceOperation.CREATE, new LogSeries(name, Command.ANY_LOG, count), 0);
         } else {

@@ -7,6 +7,7 @@ import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.StateVersion;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.IntPredicate;
 
 /**
  * What clients have declared for a topic. Tools such as Terraform undo whatever differs from their own description, so it must read back
@@ -63,11 +64,11 @@ record TopicDeclaration(
     }
 
     /** Checks that the settings fit together, and returns what a state of this version can store. */
-    LogAttributes.Kafka toAttributes(int stateVersion) {
+    LogAttributes.Kafka toAttributes(IntPredicate supports) {
         Map<String, String> configs = effective();
         TopicConfigs.check(configs);
         return StoredConfigs.check(
-                stateVersion >= StateVersion.TOPIC_DECLARATIONS
+                supports.test(StateVersion.TOPIC_DECLARATIONS)
                         ? new LogAttributes.Kafka(configs, inherited.keySet(), inheritsAll, replicationFactor)
                         : LogAttributes.Kafka.of(configs));
     }

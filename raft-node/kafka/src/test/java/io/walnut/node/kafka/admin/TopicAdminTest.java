@@ -324,7 +324,7 @@ class TopicAdminTest {
     void aStateThatCanBeRolledBackStoresOnlyKafkasSettings() {
         var old = new TopicDeclaration(Map.of("retention.ms", "1"), Map.of(), false, 2);
         assertThat(old.with(Map.of(), Map.of("retention.ms", "7", "retention.bytes", "8"))
-                        .toAttributes(3))
+                        .toAttributes(feature -> feature <= 3))
                 .isEqualTo(LogAttributes.Kafka.of(Map.of("retention.ms", "7")));
     }
 

@@ -1,5 +1,7 @@
 package io.walnut.cli;
 
+import static com.tngtech.archunit.core.domain.JavaAccess.Predicates.target;
+import static com.tngtech.archunit.core.domain.properties.HasName.AndFullName.Predicates.fullNameMatching;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 
 import com.tngtech.archunit.core.importer.ImportOption;
@@ -14,8 +16,8 @@ import io.walnut.wal.logs.StateVersion;
 @ArchTag("full")
 @AnalyzeClasses(
         packages = {"io.walnut.cli", "io.walnut.node", "io.walnut.wal.logs", "io.walnut.wal.store"},
-        importOptions = {ImportOption.DoNotIncludeTests.class, LatestVersionRuleTest.NoTestJars.class})
-class LatestVersionRuleTest {
+        importOptions = {ImportOption.DoNotIncludeTests.class, StateVersionRulesTest.NoTestJars.class})
+class StateVersionRulesTest {
     static final class NoTestJars implements ImportOption {
         @Override
         public boolean includes(Location location) {
@@ -35,4 +37,19 @@ class LatestVersionRuleTest {
             .should()
             .callMethod(StateVersion.class, "latest")
             .because("the feature would stop working during the next upgrade; give it a constant in StateVersion");
+
+    private static final String SHOW_IT = "NodeGauges|ProducerExpiry|LogService|KafkaProtocol|ReassignmentApi";
+    private static final String CHANGE_OR_STORE_IT = "StateUpgrade|UpgradeFinalizer|LogsState|RaftGroupStorage";
+    private static final String PASS_IT_ON = "LogView|RaftReplica|LogCatalog|LogOperations";
+
+    @ArchTest
+    static final ArchRule aNodeAsksWhatItsStateSupports = noClasses()
+            .that()
+            .resideInAPackage("io.walnut.node..")
+            .and()
+            .haveNameNotMatching(".*\\.(" + String.join("|", SHOW_IT, CHANGE_OR_STORE_IT, PASS_IT_ON) + ")(\\$.*)?")
+            .should()
+            .accessTargetWhere(target(fullNameMatching(
+                    ".*\\.(LogStateMachine|LogView|\\w+Replica|LogCatalog|LogOperations)\\.(stateV|v)ersion\\(\\)")))
+            .because("supports() names the feature, and a number does not");
 }
