@@ -1,6 +1,10 @@
 package io.walnut.client;
 
 import java.time.Duration;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.Locale;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,22 +22,7 @@ public final class LogSettings {
     public static final LogSettings UNCHANGED = of(io.walnut.protocol.v1.LogSettings.getDefaultInstance());
 
     /** Sets everything to its default: records stay until they are trimmed, and there are no limits. */
-    public static final LogSettings KEEP_ALL = UNCHANGED
-            .withMaxAge(Duration.ZERO)
-            .withMaxRecords(0)
-            .withMaxBytes(0)
-            .withIdleSeal(Duration.ZERO)
-            .withCompactByKey(false)
-            .withIndexKeys(false)
-            .withKeepDeletes(Duration.ZERO)
-            .withMinCompactionLag(Duration.ZERO)
-            .withKeepLocal(Duration.ZERO)
-            .withKeepLocalBytes(0)
-            .withIdempotencyWindow(Duration.ZERO)
-            .withCompression(Compression.NONE)
-            .withMaxRecordBytes(0)
-            .withMaxBytesPerSecond(0)
-            .withMaxAppendsPerSecond(0);
+    public static final LogSettings KEEP_ALL = defaults();
 
     /** How the nodes store batches. Readers always get the bytes that the writer sent. */
     public enum Compression {
@@ -214,6 +203,24 @@ public final class LogSettings {
     /** Returns the quota of batches, or 0. */
     public long maxAppendsPerSecond() {
         return values.getMaxAppendsPerSecond();
+    }
+
+    /**
+     * Returns the settings that are set, with their names and values in the HTTP API: a {@link Long}, a {@link Boolean}, or for the compression a
+     * {@link String}.
+     */
+    public Map<String, Object> toMap() {
+        Map<String, Object> map = new LinkedHashMap<>();
+        values.getAllFields().forEach((field, value) -> map.put(field.getName(), value));
+        map.computeIfPresent(
+                "compression", (name, number) -> compression().name().toLowerCase(Locale.ROOT));
+        return Collections.unmodifiableMap(map);
+    }
+
+    private static LogSettings defaults() {
+        var all = io.walnut.protocol.v1.LogSettings.newBuilder();
+        all.getDescriptorForType().getFields().forEach(field -> all.setField(field, field.getDefaultValue()));
+        return with(all);
     }
 
     private static long checked(long limit) {

@@ -3,7 +3,6 @@ package io.walnut.node.grpc;
 import com.google.protobuf.Descriptors.EnumValueDescriptor;
 import io.walnut.node.service.log.LogDescription;
 import io.walnut.node.service.log.OffsetSpec;
-import io.walnut.node.service.log.SettingValues;
 import io.walnut.node.service.log.WebHook;
 import io.walnut.protocol.v1.Cursor;
 import io.walnut.protocol.v1.LogDetails;
@@ -54,19 +53,17 @@ final class LogMessages {
         boolean archives = values.getOrDefault(Setting.KEEP_LOCAL_MS, 0L) != 0
                 || values.getOrDefault(Setting.KEEP_LOCAL_BYTES, 0L) != 0;
         values.forEach((setting, value) -> {
-            var field = LogSettings.getDescriptor().findFieldByName(SettingValues.name(setting));
-            if (setting == Setting.COMPACT_BY_KEY) {
-                settings.setCompactByKey(value != 0);
-            } else if (setting == Setting.INDEX_KEYS) {
-                if (value != 0) {
-                    settings.setIndexKeys(true);
-                }
-            } else if (setting == Setting.COMPRESSION) {
-                settings.setCompressionValue(value.intValue());
-            } else if ((setting == Setting.KEEP_LOCAL_MS || setting == Setting.KEEP_LOCAL_BYTES)
-                    ? archives
-                    : value != 0 || setting.stateVersion() <= StateVersion.SETTINGS) {
-                settings.setField(field, value);
+            var field = LogSettings.getDescriptor().findFieldByName(setting.key());
+            boolean withKeepLocal =
+                    archives && (setting == Setting.KEEP_LOCAL_MS || setting == Setting.KEEP_LOCAL_BYTES);
+            if (value != 0 || setting.stateVersion() <= StateVersion.SETTINGS || withKeepLocal) {
+                settings.setField(
+                        field,
+                        switch (setting.type) {
+                            case NUMBER -> value;
+                            case FLAG -> value != 0;
+                            case CODEC -> field.getEnumType().findValueByNumberCreatingIfUnknown(value.intValue());
+                        });
             }
         });
         return settings.build();

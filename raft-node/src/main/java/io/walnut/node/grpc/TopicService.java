@@ -14,7 +14,6 @@ import io.walnut.node.service.key.HistoryPage;
 import io.walnut.node.service.key.HistoryQuery;
 import io.walnut.node.service.log.DeletedLogOperations;
 import io.walnut.node.service.log.LogOperations;
-import io.walnut.node.service.log.SettingValues;
 import io.walnut.node.service.log.TopicName;
 import io.walnut.node.service.log.TopicPosition;
 import io.walnut.node.service.topic.TopicDescription;
@@ -93,7 +92,7 @@ final class TopicService implements TopicServiceGrpc.AsyncService, BindableServi
                     .setBytes(topic.bytes())
                     .setSettings(LogMessages.protocol(topic.settings().values()))
                     .addAllDifferingSettings(topic.settings().differing().stream()
-                            .map(SettingValues::name)
+                            .map(Setting::key)
                             .toList())
                     .setWebHook(LogMessages.protocol(topic.webHook()))
                     .putAllLag(topic.lagByGroup())

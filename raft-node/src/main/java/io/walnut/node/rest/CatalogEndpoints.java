@@ -17,7 +17,6 @@ import io.walnut.node.service.log.LogCatalog;
 import io.walnut.node.service.log.LogDescription;
 import io.walnut.node.service.log.LogOperations;
 import io.walnut.node.service.log.OffsetSpec;
-import io.walnut.node.service.log.SettingValues;
 import io.walnut.node.service.log.WebHook;
 import io.walnut.node.service.topic.TopicDescription;
 import io.walnut.node.web.LogFields;
@@ -88,9 +87,9 @@ record CatalogEndpoints(NodeService service) {
         for (var each : wanted.values().entrySet()) {
             Setting setting = each.getKey();
             long actual = found.settings().values().getOrDefault(setting, 0L);
-            if (SettingValues.effective(setting, actual) != SettingValues.effective(setting, each.getValue())
+            if (setting.effective(actual) != setting.effective(each.getValue())
                     || found.settings().differing().contains(setting)) {
-                throw differs(found, SettingValues.name(setting));
+                throw differs(found, setting.key());
             }
         }
     }

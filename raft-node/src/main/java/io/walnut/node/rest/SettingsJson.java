@@ -4,7 +4,6 @@ import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonToken;
 import io.walnut.json.JsonFields;
 import io.walnut.node.rest.wire.ProblemException;
-import io.walnut.node.service.log.SettingValues;
 import io.walnut.node.service.log.WebHook;
 import io.walnut.node.web.LogFields;
 import io.walnut.text.Printable;
@@ -25,7 +24,7 @@ import java.util.stream.Stream;
  */
 record SettingsJson(Map<Setting, Long> values, WebHook webHook, int partitions) {
     static final List<String> FIELDS = Stream.of(
-                    Stream.of(Setting.values()).map(SettingValues::name),
+                    Stream.of(Setting.values()).map(Setting::key),
                     Stream.of(WebHook.Field.values()).map(WebHook.Field::toString),
                     Stream.of("partitions"))
             .flatMap(names -> names)
@@ -61,15 +60,15 @@ record SettingsJson(Map<Setting, Long> values, WebHook webHook, int partitions) 
 
     private static long value(JsonParser parser, Setting setting, String name) throws IOException, ProblemException {
         String text = parser.getText();
-        return switch (setting) {
-            case COMPACT_BY_KEY, INDEX_KEYS -> JsonFields.bool(parser, name) ? 1 : 0;
-            case COMPRESSION -> {
+        return switch (setting.type) {
+            case FLAG -> JsonFields.bool(parser, name) ? 1 : 0;
+            case CODEC -> {
                 if (!LogFields.CODECS.contains(text)) {
                     throw RestRequest.unknown("compression", text, LogFields.CODECS);
                 }
                 yield LogFields.CODECS.indexOf(text);
             }
-            default -> NO_LIMIT.contains(text) ? 0 : RestRequest.parseNumber(name, text, 0, Long.MAX_VALUE);
+            case NUMBER -> NO_LIMIT.contains(text) ? 0 : RestRequest.parseNumber(name, text, 0, Long.MAX_VALUE);
         };
     }
 

@@ -2,7 +2,6 @@ package io.walnut.node.web;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.walnut.node.service.log.SettingValues;
 import io.walnut.node.service.log.WebHook;
 import io.walnut.node.service.topic.TopicDescription;
 import io.walnut.node.service.topic.TopicSummary;
@@ -21,10 +20,10 @@ public final class LogFields {
     public static void putSettings(ObjectNode json, Map<Setting, Long> values, WebHook webHook) {
         ObjectNode settings = json.putObject("settings");
         values.forEach((setting, value) -> {
-            switch (setting) {
-                case COMPACT_BY_KEY, INDEX_KEYS -> settings.put(SettingValues.name(setting), value != 0);
-                case COMPRESSION -> settings.put(SettingValues.name(setting), CODECS.get(value.intValue()));
-                default -> settings.put(SettingValues.name(setting), value);
+            switch (setting.type) {
+                case FLAG -> settings.put(setting.key(), value != 0);
+                case CODEC -> settings.put(setting.key(), CODECS.get(value.intValue()));
+                case NUMBER -> settings.put(setting.key(), value);
             }
         });
         for (WebHook.Field field : WebHook.Field.values()) {
@@ -59,7 +58,7 @@ public final class LogFields {
                 .put("writer_epoch", topic.writerEpoch());
         putSettings(json, topic.settings().values(), topic.webHook());
         ArrayNode differing = json.putArray("differing_settings");
-        topic.settings().differing().forEach(setting -> differing.add(SettingValues.name(setting)));
+        topic.settings().differing().forEach(setting -> differing.add(setting.key()));
         putGroups(json, topic.lagByGroup());
         return json;
     }

@@ -34,6 +34,9 @@ public final class StateVersion {
     /** Records may be in an object store. */
     public static final int ARCHIVE = 3;
 
+    /** A log may keep its newest records out of compactions. */
+    public static final int COMPACTION_LAG = 3;
+
     /** Logs forget idle producers. */
     public static final int PRODUCER_EXPIRY = 3;
 

@@ -2,6 +2,8 @@ package io.walnut.simulation.model;
 
 import com.google.common.collect.Sets;
 import io.walnut.wal.logs.LogName;
+import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import io.walnut.wal.logs.state.LogState;
@@ -68,8 +70,6 @@ public final class StateFields {
             "KeyMetadata.generation",
             "KeyMetadata.forgottenLsn",
             "Extras.archived",
-            "LogPolicy.keepLocalMs",
-            "LogPolicy.keepLocalBytes",
             "CursorState.owner",
             "CursorState.leaseEpoch",
             "CursorState.leaseExpiresMs",
@@ -103,7 +103,7 @@ public final class StateFields {
     public static Map<String, String> ofCopy(LogStateMachine state, long logId) {
         var all = new StateFields(NOT_IN_A_COPY);
         all.addFields("log", withExtras(logs(state).stored(logId)));
-        all.fields.keySet().removeIf(path -> path.contains(".topic.settings[KEEP_LOCAL_"));
+        all.fields.keySet().removeIf(path -> path.contains("[KEEP_LOCAL_"));
         return all.fields;
     }
 
@@ -140,6 +140,7 @@ public final class StateFields {
     private void add(String path, Object value) {
         switch (value) {
             case null -> {}
+            case LogPolicy policy -> add(path, policy.values(LogSettings.KEEP_ALL));
             case OffsetRanges ranges -> fields.put(path, ranges.toString());
             case Map<?, ?> map -> map.forEach((key, each) -> add(path + "[" + key + "]", each));
             case Set<?> set ->

@@ -7,10 +7,12 @@ import io.walnut.client.LogSettings;
 import io.walnut.client.TopicDetails;
 import io.walnut.client.TopicInfo;
 import io.walnut.client.WebHookSettings;
+import io.walnut.wal.logs.LogPolicy.Setting;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
@@ -67,21 +69,10 @@ public final class LogRows {
             Map<String, Long> lag,
             Output output) {
         Map<String, Object> settings = new LinkedHashMap<>();
-        settings.put("max_age_ms", given.maxAgeMs());
-        settings.put("max_records", given.maxRecords());
-        settings.put("max_bytes", given.maxBytes());
-        settings.put("idle_seal_ms", given.idleSealMs());
-        settings.put("compact_by_key", given.compactByKey());
-        settings.put("index_keys", given.indexKeys());
-        settings.put("keep_deletes_ms", given.keepDeletesMs());
-        settings.put("compression", given.compression().name().toLowerCase(Locale.ROOT));
-        settings.put("max_record_bytes", given.maxRecordBytes());
-        settings.put("max_bytes_per_second", given.maxBytesPerSecond());
-        settings.put("max_appends_per_second", given.maxAppendsPerSecond());
-        settings.put("min_compaction_lag_ms", given.minCompactionLagMs());
-        settings.put("keep_local_ms", given.keepLocalMs());
-        settings.put("keep_local_bytes", given.keepLocalBytes());
-        settings.put("idempotency_window_ms", given.idempotencyWindowMs());
+        Map<String, Object> values = given.toMap();
+        for (Setting setting : Setting.values()) {
+            settings.put(setting.key(), Objects.requireNonNull(values.get(setting.key())));
+        }
         settings.put("webhook_headers", String.join(",", webHook.headers()));
         settings.put("webhook_key", String.join(",", webHook.key()));
         settings.put("webhook_idempotency_key", String.join(",", webHook.idempotencyKey()));

@@ -25,6 +25,7 @@ import io.walnut.wal.logs.command.Command.AppendItem;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -33,7 +34,7 @@ import java.util.concurrent.CompletableFuture;
  */
 public final class ImportOperations {
     private static final int COMMANDS_AT_ONCE = 256;
-    private static final LogPolicy ANY_RECORD = new LogPolicy(true, 0, 0, 0, 0, 0);
+    private static final LogPolicy ANY_RECORD = LogPolicy.NONE.with(Map.of(LogPolicy.Setting.COMPACT_BY_KEY, 1L));
 
     private final LogReplica replica;
     private final LogLeader leader;

@@ -284,7 +284,7 @@ public final class LogOperations {
         }
         for (Map.Entry<Setting, Long> setting : settings.entrySet()) {
             if (setting.getValue() < 0) {
-                throw ServiceException.invalid(setting.getKey().name().toLowerCase(Locale.ROOT) + " is "
+                throw ServiceException.invalid(setting.getKey().key() + " is "
                         + Long.toUnsignedString(setting.getValue()) + "; expected at most " + Long.MAX_VALUE
                         + ", or 0 for no limit");
             }

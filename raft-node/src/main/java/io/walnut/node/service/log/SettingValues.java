@@ -7,7 +7,6 @@ import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.command.LogSeries;
 import java.util.EnumSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 
@@ -18,20 +17,6 @@ public final class SettingValues {
             List.of(Setting.MAX_AGE_MS, Setting.MAX_RECORDS, Setting.MAX_BYTES, Setting.COMPACT_BY_KEY);
 
     private SettingValues() {}
-
-    /** Returns the name of a setting in all interfaces. */
-    public static String name(Setting setting) {
-        return setting.name().toLowerCase(Locale.ROOT);
-    }
-
-    /** Returns the value that is in effect, so that a default equals the same value written out. */
-    public static long effective(Setting setting, long value) {
-        return switch (setting) {
-            case KEEP_DELETES_MS -> value != 0 ? value : LogPolicy.NONE.effectiveKeepDeletesMs();
-            case IDEMPOTENCY_WINDOW_MS -> value != 0 ? value : LogPolicy.NONE.effectiveIdempotencyWindowMs();
-            default -> value;
-        };
-    }
 
     static Map<Setting, Long> of(LogSettings retention, LogPolicy policy) {
         return policy.values(retention);
@@ -57,7 +42,7 @@ public final class SettingValues {
                                     replica.logs().policy(log.id()))
                             .forEach((setting, value) -> {
                                 long known = values.getOrDefault(setting, 0L);
-                                if (effective(setting, value) != effective(setting, known)) {
+                                if (setting.effective(value) != setting.effective(known)) {
                                     differing.add(setting);
                                 }
                                 if (REMOVING.contains(setting) && value != 0 && (known == 0 || value < known)) {

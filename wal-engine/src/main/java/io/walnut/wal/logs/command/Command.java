@@ -786,12 +786,10 @@ public sealed interface Command {
                         .mapToInt(QueueRequest::stateVersion)
                         .max()
                         .orElse(StateVersion.QUEUES);
-            case Configure configure
-            when configure.changes().containsKey(Setting.INDEX_KEYS) -> StateVersion.KEY_HISTORY;
-            case CreateSeries create when create.settings().containsKey(Setting.INDEX_KEYS) -> StateVersion.KEY_HISTORY;
-
-            case ConfigureSeries configure
-            when configure.changes().containsKey(Setting.INDEX_KEYS) -> StateVersion.KEY_HISTORY;
+            case Configure configure -> Setting.stateVersion(configure.changes().keySet(), StateVersion.SETTINGS);
+            case CreateSeries create -> Setting.stateVersion(create.settings().keySet(), StateVersion.SERIES);
+            case ConfigureSeries configure ->
+                Setting.stateVersion(configure.changes().keySet(), StateVersion.SERIES);
             case DeclareTopic _, FenceTopic _, ConfigureTopicQueue _, MoveTopicCursor _ -> StateVersion.STORED_TOPICS;
             case Undelete undelete when undelete.timestampMs() != 0 -> StateVersion.RETURNED_LOCKS;
             case SoftDelete _, Undelete _, Purge _ -> StateVersion.SOFT_DELETES;
@@ -807,8 +805,6 @@ public sealed interface Command {
             case AtomicAppend atomic when AppendItem.needVersions(atomic.items()) -> StateVersion.KEY_VERSIONS;
             case AtomicAppend atomic when AppendItem.needTopics(atomic.items()) -> StateVersion.STORED_TOPICS;
             case AtomicAppend atomic when !atomic.settlements().isEmpty() -> StateVersion.QUEUES;
-            case Configure configure
-            when configure.changes().keySet().stream().anyMatch(setting -> setting.stateVersion() == 3) -> 3;
             case AtomicAppend atomic when AppendItem.needFlags(atomic.items()) -> 3;
             case Compact compact when !compact.compaction().holds().isEmpty() -> StateVersion.DELETE_HOLDS;
             case Compact compact when compact.lagMs() != Compact.ANY_LAG -> StateVersion.LAG_CHECKS;
@@ -816,12 +812,12 @@ public sealed interface Command {
             case PinTransaction _ -> StateVersion.PINNED_TRANSACTIONS;
             case ChangeAccess _ -> StateVersion.ACCESS_TABLE;
             case Create _, Seal _, Trim _, Delete _, Alter _, Fence _, CommitCursor _, Upgrade _ -> 1;
-            case AtomicAppend _, Lease _, OpenProducer _, ResolveProducer _, Configure _, Expire _, Compact _ -> 2;
+            case AtomicAppend _, Lease _, OpenProducer _, ResolveProducer _, Expire _, Compact _ -> 2;
             case Rewind _, Retain _, ForgetProducers _ -> 3;
             case ChangePages _ -> StateVersion.ARCHIVE_PAGES;
             case ForgetDeletedLogs _ -> StateVersion.DELETED_LOGS;
             case Archive _, SweepPacks _, AdoptPacks _, SkipOffsets _ -> 3;
-            case CreateSeries _, GrowSeries _, ConfigureSeries _, DeleteSeries _ -> 3;
+            case GrowSeries _, DeleteSeries _ -> 3;
             case InitTransactions _, JoinTransaction _, EndTransaction _, ExpireTransactions _ -> 3;
         };
     }

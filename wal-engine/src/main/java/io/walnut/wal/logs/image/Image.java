@@ -4,23 +4,20 @@ import static io.walnut.wal.logs.Varint.putVarint;
 
 import io.walnut.wal.logs.BackupMark;
 import io.walnut.wal.logs.BatchLocation;
-import io.walnut.wal.logs.Boundaries;
 import io.walnut.wal.logs.Bytes;
-import io.walnut.wal.logs.KeyMetadata;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.OpenTransaction;
 import io.walnut.wal.logs.ProducerEpoch;
-import io.walnut.wal.logs.Reread;
 import io.walnut.wal.logs.Rewinds;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.TopicState;
 import io.walnut.wal.logs.TransactionInfo;
 import io.walnut.wal.logs.TransactionInfo.Status;
 import io.walnut.wal.logs.archive.ArchivedRange;
-import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.archive.PagedExtents;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.gaps.Compaction;
@@ -49,69 +46,8 @@ import java.util.zip.CheckedOutputStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The encoding of the state of all logs. Equal states without index files have equal bytes. Big endian; {@code v} is a variable-length integer in
- * base 128:
- *
- * <pre>
- *  magic "WLOGS" | version u8 | next log id i64 | last timestamp i64 | from version 7: switch time i64
- *  | rewinds | files | layers | entries i32 | entry ...
- *  | from version 4: ids v | transactional id ... | packs | length v | {@code KeyState}
- *  | from version 5: access entries v | (key u16 + UTF-8 | value u16 + UTF-8) ...
- *  | from version 6: backup marks v | (location i64 | index i64 | fingerprint i64 | keep until i64) ...
- *  | from version 7: former names v | (hash i64 | end offset v) ... | crc32c u32 over all before
- *
- *  rewinds   count i32 | (from i64 | to i64) ...
- *  files     end LSN i64 | count i32 | (from LSN i64 | to LSN i64 | id i64 | blocks i32 | batches i64 | dead i64) ...
- *  layers    count i32 | (id i64 | blocks i32 | entries i32) ...
- *  entry     log, or for a log that was deleted since the top layer: id v | u16 = 0
- *  log       id v | name u16 + UTF-8 | created v | last append v | start offset v | end offset v | flags u8: 1 sealed, 2 extras,
- *            4 policy, 8 filed, 16 attributes, 32 transactions, 64 archive, 128 further flags
- *            | further flags v, if flagged: 1 holds, 2 end was hidden, 4 deleted, 8 paged, 16 queues, 32 topic, 64 superseded,
- *              128 soft-deleted, 256 key scopes, 512 imported state, 1024 indexes keys, 2048 pending marks, 4096 returned, 8192 unusual deletion,
- *              16384 key metadata, 32768 boundaries, 65536 redeliveries, 131072 rereads
- *            | if deleted: since + 1 v
- *            | batches v | batch ... | filed, if flagged | producers v | producer ... | extras, if flagged | policy, if flagged
- *            | if attributes are flagged: compaction lag ms v | idempotency window ms v | attributes u16 + UTF-8
- *            | if transactions are flagged: count v | (producer id i64 | epoch i32 | ranges as in the policy) ...
- *            | if the archive is flagged: keep local ms v | keep local bytes v | extents v | {@link Extent} ..., or if paged, {@link ArchivedRange} ...
- *            | if holds are flagged: count v | (from v | to v | until v) ...
- *            | if queues are flagged: see {@link ImageQueues}
- *            | if a topic is flagged: see {@link ImageTopic}
- *            | if superseded values are flagged: ranges as in the policy
- *            | if soft-deleted: timestamp v | first log id v | partitions v
- *            | if key scopes are flagged: count v | log id v ...
- *            | if an imported state is flagged: length v | a log without batches
- *            | if pending marks are flagged: count v | (trim offset v | partition v | ranges as in the policy) ...
- *            | if returned: offset v | original name u16 + UTF-8
- *            | if key metadata is flagged: generation v | forgotten LSN v | forgotten end v | home size + 1 v | stray end v | deleted end v
- *              | switches v | offset v ...
- *            | if boundaries are flagged: last number v | count v | (number v | end offset v | resizes v) ...
- *            | if redeliveries are flagged: count v | (cursor u16 + UTF-8 | ranges as in the policy) ...
- *            | if rereads are flagged: count v | (cursor u16 + UTF-8 | offset v | time v) ...
- *  packs     see {@link ImagePacks}
- *  batch     LSN v | slot v | base offset v | count v | timestamp v | bytes v
- *            LSN, base offset and timestamp are differences to the previous batch, or to 0 for the first one.
- *            In version 4, the slot has the flags of the record times, and the highest one may follow, as in a {@code Chunk}
- *  filed     first LSN v | last LSN v | first timestamp v | bytes v
- *  producer  id i64 | epoch i32 | next sequence v | opened v | ended v | (epoch i32 | records + 1 v) ...
- *            | window v | (sequence v | count v | offset v | timestamp v) ...
- *  extras    age ms v | records v | bytes v | idle ms v | writer epoch v | cursors v | cursor ...
- *  cursor    name u16 + UTF-8 | offset v | moved v | owner u16 + UTF-8 | lease epoch v | lease expires v
- *  policy    compact by key v | keep deletes ms v | codec v | record bytes v | bytes per second v | appends per second v
- *            | ranges v | (distance from the previous one v | length v) ... | clean offset v | compacted v | expires v
- *  transactional id
- *            id u16 + UTF-8 | producer id i64 | epoch i32 | has previous u8 | if so: producer id i64 | epoch i32
- *            | timeout ms v | status u8 | since v | logs v | log id v ...
- * </pre>
- *
- * The version of an image is that of its state plus one. Only version 4 has the rewinds, the files, the {@linkplain ImageLayers layers} and {@code filed}; its
- * {@code batches} are those that are not in files. From version 3 on, the producers of a log are followed by the offset below which
- * it has forgotten others. Version 2 lacks that, {@code opened}, {@code ended}, the policy, and all of a cursor after its offset.
- * Version 1 also lacks the {@code bytes} of batches, and the extras.
- *
- * <p>In version 4, the number of producers is doubled, plus 1 if idle ones were forgotten. In that case they are followed by
- * {@code forgotten below v | idle below v | idle epoch i32}, even if none is left. An empty window is followed by
- * {@code seen + 1 v}, and unless that is 0, by {@code seen end offset v}.
+ * Writes the state of all logs, in the format that {@code docs/internals/format-logs.md} describes. Equal states without index files have equal
+ * bytes. The version of an image is that of its state plus one.
  */
 public final class Image {
     static final byte[] MAGIC = "WLOGS".getBytes(StandardCharsets.US_ASCII);
@@ -143,20 +79,23 @@ public final class Image {
     static final int IMPORTED_STATE = 512;
     static final int INDEX_KEYS = 1024;
     static final int PENDING_MARKS = 2048;
-    static final int RETURNED = 4096;
 
-    /** Reverses the usual {@link Deletion#inTopic}, which is whether the deletion has a number of partitions. */
-    static final int UNUSUAL_DELETION = 8192;
+    /** The last flag. Any new field of a log is one of the {@link TaggedFields}. */
+    static final int TAGGED = 4096;
 
-    static final int KEY_METADATA = 16384;
+    static final int KNOWN_FURTHER_FLAGS = 2 * TAGGED - 1;
 
-    static final int BOUNDARIES = 32768;
-
-    static final int REDELIVERIES = 65536;
-
-    static final int REREADS = 131072;
-
-    static final int KNOWN_FURTHER_FLAGS = 2 * REREADS - 1;
+    // The settings that have a fixed place, besides those of the extras and INDEX_KEYS.
+    static final List<Setting> POLICY_SETTINGS = List.of(
+            Setting.COMPACT_BY_KEY,
+            Setting.KEEP_DELETES_MS,
+            Setting.COMPRESSION,
+            Setting.MAX_RECORD_BYTES,
+            Setting.MAX_BYTES_PER_SECOND,
+            Setting.MAX_APPENDS_PER_SECOND);
+    static final List<Setting> ATTRIBUTE_SETTINGS =
+            List.of(Setting.MIN_COMPACTION_LAG_MS, Setting.IDEMPOTENCY_WINDOW_MS);
+    static final List<Setting> ARCHIVE_SETTINGS = List.of(Setting.KEEP_LOCAL_MS, Setting.KEEP_LOCAL_BYTES);
 
     /** A status is stored as its position in this list. */
     static final List<Status> STATUSES = List.of(Status.EMPTY, Status.OPEN, Status.COMMITTED, Status.ABORTED);
@@ -335,28 +274,17 @@ public final class Image {
         boolean paged = log.archived().list().stream().anyMatch(PagedExtents.class::isInstance);
         Deletion deletion = log.deletion();
         Map<String, CursorState> cursors = log.cursors();
-        List<Map.Entry<String, CursorState>> redelivering = cursors.entrySet().stream()
-                .filter(cursor -> cursor.getValue().redeliveries().size() > 0)
-                .toList();
-        List<Map.Entry<String, Reread>> rereads = log.rereads().entrySet().stream()
-                .flatMap(cursor -> cursor.getValue().stream().map(reread -> Map.entry(cursor.getKey(), reread)))
-                .toList();
         int further = (paged ? PAGED : 0)
-                | (rereads.isEmpty() ? 0 : REREADS)
-                | (redelivering.isEmpty() ? 0 : REDELIVERIES)
+                | (TaggedFields.anyIn(log) ? TAGGED : 0)
                 | (log.queues().isEmpty() ? 0 : QUEUES)
                 | (log.topic().equals(TopicState.SINGLE) ? 0 : TOPIC)
                 | (holds.isEmpty() ? 0 : HOLDS)
                 | (log.superseded().size() == 0 ? 0 : SUPERSEDED)
                 | (log.pendingMarks().list().isEmpty() ? 0 : PENDING_MARKS)
-                | (log.returnOffset() == 0 && log.originalName().isEmpty() ? 0 : RETURNED)
-                | (log.keyMetadata().equals(KeyMetadata.NONE) ? 0 : KEY_METADATA)
-                | (log.boundaries().equals(Boundaries.NONE) ? 0 : BOUNDARIES)
                 | (log.endWasHidden() ? END_WAS_HIDDEN : 0)
                 | (log.policy().indexKeys() ? INDEX_KEYS : 0)
                 | (log.keyScopes().isEmpty() ? 0 : KEY_SCOPES)
                 | (log.importedState().length == 0 ? 0 : IMPORTED_STATE)
-                | (deletion != null && deletion.inTopic() != (deletion.partitions() > 0) ? UNUSUAL_DELETION : 0)
                 | (deletion != null ? SOFT_DELETED : log.deleted ? DELETED : 0);
         putVarint(out, info.id());
         putText(out, info.name());
@@ -407,8 +335,7 @@ public final class Image {
             writePolicy(out, log.policy(), log.compaction());
         }
         if (attributes) {
-            putVarint(out, log.policy().minCompactionLagMs());
-            putVarint(out, log.policy().idempotencyWindowMs());
+            putSettings(out, log.policy(), ATTRIBUTE_SETTINGS);
             putText(out, log.attributes());
         }
         if (!transactions.isEmpty()) {
@@ -419,8 +346,7 @@ public final class Image {
             }
         }
         if (archive) {
-            putVarint(out, log.policy().keepLocalMs());
-            putVarint(out, log.policy().keepLocalBytes());
+            putSettings(out, log.policy(), ARCHIVE_SETTINGS);
             putVarint(out, log.archived().list().size());
             for (ArchivedRange range : log.archived().list()) {
                 out.write(paged ? range.encodeWithKind() : range.encode());
@@ -466,53 +392,14 @@ public final class Image {
                 putRanges(out, mark.offsets());
             }
         }
-        if ((further & RETURNED) != 0) {
-            putVarint(out, log.returnOffset());
-            putText(out, log.originalName());
-        }
-        if ((further & KEY_METADATA) != 0) {
-            writeKeyMetadata(out, log.keyMetadata());
-        }
-        if ((further & BOUNDARIES) != 0) {
-            writeBoundaries(out, log.boundaries());
-        }
-        if (!redelivering.isEmpty()) {
-            putVarint(out, redelivering.size());
-            for (Map.Entry<String, CursorState> cursor : redelivering) {
-                putText(out, cursor.getKey());
-                putRanges(out, cursor.getValue().redeliveries());
-            }
-        }
-        if (!rereads.isEmpty()) {
-            putVarint(out, rereads.size());
-            for (Map.Entry<String, Reread> reread : rereads) {
-                putText(out, reread.getKey());
-                putVarint(out, reread.getValue().offset());
-                putVarint(out, reread.getValue().timeMs());
-            }
+        if ((further & TAGGED) != 0) {
+            TaggedFields.write(out, log);
         }
     }
 
-    private static void writeBoundaries(DataOutputStream out, Boundaries boundaries) throws IOException {
-        putVarint(out, boundaries.last());
-        putVarint(out, boundaries.ends().size());
-        for (Boundaries.Boundary boundary : boundaries.ends()) {
-            putVarint(out, boundary.number());
-            putVarint(out, boundary.endOffset());
-            putVarint(out, boundary.resizes() ? 1 : 0);
-        }
-    }
-
-    private static void writeKeyMetadata(DataOutputStream out, KeyMetadata keys) throws IOException {
-        putVarint(out, keys.generation());
-        putVarint(out, keys.forgottenLsn());
-        putVarint(out, keys.forgottenEnd());
-        putVarint(out, keys.homeSize() + 1L);
-        putVarint(out, keys.strayEnd());
-        putVarint(out, keys.deletedEnd());
-        putVarint(out, keys.compactionSwitches().size());
-        for (long offset : keys.compactionSwitches()) {
-            putVarint(out, offset);
+    private static void putSettings(DataOutputStream out, LogPolicy policy, List<Setting> settings) throws IOException {
+        for (Setting setting : settings) {
+            putVarint(out, policy.get(setting));
         }
     }
 
@@ -541,7 +428,7 @@ public final class Image {
         out.writeInt(producer.epoch());
     }
 
-    private static void putRanges(DataOutputStream out, OffsetRanges ranges) throws IOException {
+    static void putRanges(DataOutputStream out, OffsetRanges ranges) throws IOException {
         putVarint(out, ranges.size());
         for (int i = 0; i < ranges.size(); i++) {
             putVarint(out, ranges.from(i) - (i == 0 ? 0 : ranges.to(i - 1)));
@@ -550,12 +437,7 @@ public final class Image {
     }
 
     private static void writePolicy(DataOutputStream out, LogPolicy policy, Compaction compaction) throws IOException {
-        putVarint(out, policy.compactByKey() ? 1 : 0);
-        putVarint(out, policy.keepDeletesMs());
-        putVarint(out, policy.codec());
-        putVarint(out, policy.maxRecordBytes());
-        putVarint(out, policy.maxBytesPerSecond());
-        putVarint(out, policy.maxAppendsPerSecond());
+        putSettings(out, policy, POLICY_SETTINGS);
         putRanges(out, compaction.removed());
         putVarint(out, compaction.cleanOffset());
         putVarint(out, compaction.timestampMs());

@@ -10,9 +10,7 @@ import static io.walnut.wal.logs.image.Image.VERSION;
 
 import io.walnut.wal.logs.BackupMark;
 import io.walnut.wal.logs.BatchLocation;
-import io.walnut.wal.logs.Boundaries;
 import io.walnut.wal.logs.ImageInput;
-import io.walnut.wal.logs.KeyMetadata;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
@@ -23,7 +21,6 @@ import io.walnut.wal.logs.NewerImageException;
 import io.walnut.wal.logs.OpenTransaction;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.RecordTimes;
-import io.walnut.wal.logs.Reread;
 import io.walnut.wal.logs.Rewinds;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.TransactionInfo;
@@ -52,6 +49,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -329,18 +327,11 @@ public final class ImageReader {
                 producers);
         if ((flags & POLICY) != 0) {
             log.restorePolicy(
-                    new LogPolicy(in.varint() != 0, in.varint(), in.varint(), in.varint(), in.varint(), in.varint()),
+                    readSettings(in, log, Image.POLICY_SETTINGS),
                     new Compaction(readRanges(in), in.varint(), in.varint(), in.varint()));
         }
         if ((flags & Image.ATTRIBUTES) != 0) {
-            log.restorePolicy(
-                    log.policy()
-                            .with(Map.of(
-                                    LogPolicy.Setting.MIN_COMPACTION_LAG_MS,
-                                    in.varint(),
-                                    LogPolicy.Setting.IDEMPOTENCY_WINDOW_MS,
-                                    in.varint())),
-                    log.compaction());
+            log.restorePolicy(readSettings(in, log, Image.ATTRIBUTE_SETTINGS), log.compaction());
             log.setAttributes(new String(in.text(), StandardCharsets.UTF_8));
         }
         for (long left = (flags & Image.TRANSACTIONS) != 0 ? in.varint() : 0; left != 0; left--) {
@@ -367,37 +358,8 @@ public final class ImageReader {
         for (long left = (further & Image.PENDING_MARKS) != 0 ? in.varint() : 0; left != 0; left--) {
             log.addPending(new PendingMarks.Mark(in.varint(), (int) in.varint(), readRanges(in)));
         }
-        if ((further & Image.RETURNED) != 0) {
-            log.setReturnOffset(in.varint());
-            log.setOriginalName(new String(in.text(), StandardCharsets.UTF_8));
-        }
-        if ((further & Image.KEY_METADATA) != 0) {
-            log.setKeyMetadata(new KeyMetadata(
-                    in.varint(),
-                    in.varint(),
-                    in.varint(),
-                    (int) in.varint() - 1,
-                    in.varint(),
-                    in.varint(),
-                    readSwitches(in)));
-        }
-        if ((further & Image.BOUNDARIES) != 0) {
-            log.setBoundaries(readBoundaries(in, log));
-        }
-        for (long left = (further & Image.REDELIVERIES) != 0 ? in.varint() : 0; left != 0; left--) {
-            readRedeliveries(in, log, cursors);
-        }
-        for (long left = (further & Image.REREADS) != 0 ? in.varint() : 0; left != 0; left--) {
-            String cursor = ImageQueues.text(in);
-            var reread = new Reread(in.varint(), in.varint());
-            if (!cursors.containsKey(cursor)) {
-                throw new MalformedException(
-                        "image: log " + id + " has a reread for '" + cursor + "', expected one of its cursors");
-            }
-            log.withCursors(all -> {
-                all.addReread(cursor, reread);
-                return null;
-            });
+        if ((further & Image.TAGGED) != 0) {
+            TaggedFields.read(in, log);
         }
         if ((further & Image.INDEX_KEYS) != 0) {
             log.restorePolicy(log.policy().with(Map.of(LogPolicy.Setting.INDEX_KEYS, 1L)), log.compaction());
@@ -408,50 +370,18 @@ public final class ImageReader {
         return log;
     }
 
-    private static void readRedeliveries(ImageInput in, LogState log, Map<String, CursorState> known)
+    private static LogPolicy readSettings(ImageInput in, LogState log, List<LogPolicy.Setting> settings)
             throws IOException, MalformedException {
-        String name = ImageQueues.text(in);
-        OffsetRanges offsets = readRanges(in);
-        CursorState cursor = known.get(name);
-        if (cursor == null || log.queues().containsKey(name)) {
-            throw new MalformedException(
-                    "image: log " + log.id + " has redeliveries for '" + name + "', expected one of its plain cursors");
+        Map<LogPolicy.Setting, Long> values = new EnumMap<>(LogPolicy.Setting.class);
+        for (LogPolicy.Setting setting : settings) {
+            values.put(setting, in.varint());
         }
-        log.withCursors(cursors -> {
-            cursors.redeliver(name, offsets, cursor.movedMs());
-            return null;
-        });
-    }
-
-    private static Boundaries readBoundaries(ImageInput in, LogState log) throws IOException, MalformedException {
-        long last = in.varint();
-        List<Boundaries.Boundary> ends = new ArrayList<>();
-        var before = new Boundaries.Boundary(0, 0, false);
-        for (long left = in.varint(); left != 0; left--) {
-            var next = new Boundaries.Boundary(in.varint(), in.varint(), in.varint() != 0);
-            if (next.number() <= before.number() || next.number() > last || next.endOffset() <= before.endOffset()) {
-                throw new MalformedException("log '" + log.name() + "' has " + next + " after " + before
-                        + "; expected ascending offsets, and ascending numbers up to " + last);
-            }
-            ends.add(next);
-            before = next;
-        }
-        return new Boundaries(last, ends);
-    }
-
-    private static List<Long> readSwitches(ImageInput in) throws IOException, MalformedException {
-        List<Long> offsets = new ArrayList<>();
-        for (long left = in.varint(); left != 0; left--) {
-            offsets.add(in.varint());
-        }
-        return offsets;
+        return log.policy().with(values);
     }
 
     private static void readRecovery(ImageInput in, LogState log, long further) throws IOException, MalformedException {
         if ((further & Image.SOFT_DELETED) != 0) {
-            var usual = new Deletion(in.varint(), in.varint(), (int) in.varint());
-            boolean inTopic = usual.inTopic() != ((further & Image.UNUSUAL_DELETION) != 0);
-            log.setDeletion(new Deletion(usual.timestampMs(), usual.id(), usual.partitions(), inTopic));
+            log.setDeletion(new Deletion(in.varint(), in.varint(), (int) in.varint()));
         }
         if ((further & Image.KEY_SCOPES) != 0) {
             List<Long> scopes = new ArrayList<>();
@@ -473,14 +403,7 @@ public final class ImageReader {
 
     private static void readArchived(ImageInput in, LogState log, boolean paged)
             throws IOException, MalformedException {
-        log.restorePolicy(
-                log.policy()
-                        .with(Map.of(
-                                LogPolicy.Setting.KEEP_LOCAL_MS,
-                                in.varint(),
-                                LogPolicy.Setting.KEEP_LOCAL_BYTES,
-                                in.varint())),
-                log.compaction());
+        log.restorePolicy(readSettings(in, log, Image.ARCHIVE_SETTINGS), log.compaction());
         try {
             List<ArchivedRange> extents = new ArrayList<>();
             for (long left = in.varint(); left != 0; left--) {
@@ -535,7 +458,7 @@ public final class ImageReader {
                 pinned);
     }
 
-    private static OffsetRanges readRanges(ImageInput in) throws IOException, MalformedException {
+    static OffsetRanges readRanges(ImageInput in) throws IOException, MalformedException {
         var ranges = new OffsetRanges.Builder();
         long to = 0;
         try {
