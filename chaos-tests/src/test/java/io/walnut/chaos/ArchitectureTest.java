@@ -18,12 +18,12 @@ class ArchitectureTest {
     /**
      * They see what a user sees: the client, the programs, the processes. A fault that needs the inside is not one of theirs. But a
      * cluster in one process is made of the inside, and its network stands before a port that Ratis opens; and a bug that is planted
-     * is one of the inside.
+     * is one of the inside. The check of released names needs the metrics that a healthy node does not report.
      */
     @ArchTest
     static final ArchRule clustersAreSeenFromOutside = noClasses()
             .that()
-            .resideOutsideOfPackages("io.walnut.chaos.sim..", "io.walnut.chaos.bugs..")
+            .resideOutsideOfPackages("io.walnut.chaos.sim..", "io.walnut.chaos.bugs..", "io.walnut.chaos.released..")
             .should()
             .dependOnClassesThat()
             .resideInAnyPackage(

@@ -12,10 +12,10 @@ import java.io.PrintWriter;
 import java.util.List;
 
 /** Runs a command of the client in this JVM, which saves a second or two. Heap limits, signals and the launcher need {@link Program}. */
-final class InlineProgram {
+public final class InlineProgram {
     private InlineProgram() {}
 
-    static Program.Ended run(List<String> arguments) {
+    public static Program.Ended run(List<String> arguments) {
         var out = new ByteArrayOutputStream();
         var err = new ByteArrayOutputStream();
         var terminal = new Terminal(
