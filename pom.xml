@@ -21,6 +21,7 @@
     <module>client/bom</module>
     <module>client/testcontainers</module>
     <module>wal-engine</module>
+    <module>wal-engine/logs</module>
     <module>raft-node</module>
     <module>raft-node/kafka</module>
     <module>raft-node/cli</module>
@@ -40,6 +41,8 @@
     <maven.javadoc.skip>true</maven.javadoc.skip>
     <!-- Packages to leave out of it, separated by colons. -->
     <internal.packages/>
+    <!-- ModiTect refuses the jar of an earlier build, to which it has already added the descriptor of the module. -->
+    <modularJar.recreate>true</modularJar.recreate>
     <!-- The fonts would add 4 MB to each jar. -->
     <javadoc.option>--no-fonts</javadoc.option>
 
@@ -119,6 +122,11 @@
         <artifactId>walnut-client</artifactId>
         <version>${project.version}</version>
         <type>test-jar</type>
+      </dependency>
+      <dependency>
+        <groupId>io.walnut</groupId>
+        <artifactId>walnut-wal</artifactId>
+        <version>${project.version}</version>
       </dependency>
       <dependency>
         <groupId>io.walnut</groupId>
@@ -202,7 +210,7 @@
       </dependency>
       <dependency>
         <groupId>io.walnut</groupId>
-        <artifactId>walnut-wal-engine</artifactId>
+        <artifactId>walnut-wal</artifactId>
         <version>${project.version}</version>
         <type>test-jar</type>
       </dependency>
@@ -779,6 +787,8 @@
         <enforcer.skip>true</enforcer.skip>
         <exec.skip>true</exec.skip>
         <maven.antrun.skip>true</maven.antrun.skip>
+        <moditect.skip>true</moditect.skip>
+        <modularJar.recreate>false</modularJar.recreate>
         <protobuf.skip>true</protobuf.skip>
         <spotless.check.skip>true</spotless.check.skip>
       </properties>

@@ -9,8 +9,8 @@
     <version>${revision}</version>
   </parent>
 
-  <artifactId>walnut-wal-engine</artifactId>
-  <name>Walnut WAL engine</name>
+  <artifactId>walnut-wal</artifactId>
+  <name>Walnut WAL</name>
   <description>An embeddable segmented write-ahead log for one process.</description>
 
   <properties>
@@ -135,7 +135,7 @@
             <configuration>
               <archive>
                 <manifestEntries>
-                  <Automatic-Module-Name>io.walnut.wal</Automatic-Module-Name>
+                  <Automatic-Module-Name>io.walnut.wal.core</Automatic-Module-Name>
                 </manifestEntries>
               </archive>
             </configuration>

@@ -40,6 +40,11 @@
       </dependency>
       <dependency>
         <groupId>io.walnut</groupId>
+        <artifactId>walnut-wal</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.walnut</groupId>
         <artifactId>walnut-wal-engine</artifactId>
         <version>${project.version}</version>
       </dependency>

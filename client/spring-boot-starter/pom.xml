@@ -90,7 +90,7 @@
     </dependency>
     <dependency>
       <groupId>io.walnut</groupId>
-      <artifactId>walnut-wal-engine</artifactId>
+      <artifactId>walnut-wal</artifactId>
       <version>${project.version}</version>
       <type>test-jar</type>
       <scope>test</scope>

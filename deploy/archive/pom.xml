@@ -95,7 +95,8 @@
                 <add module="client" artifact="walnut-client"/>
                 <add module="client/spring-boot-starter" artifact="walnut-spring-boot-starter"/>
                 <add module="client/testcontainers" artifact="walnut-testcontainers"/>
-                <add module="wal-engine" artifact="walnut-wal-engine"/>
+                <add module="wal-engine" artifact="walnut-wal"/>
+                <add module="wal-engine/logs" artifact="walnut-wal-engine"/>
                 <add module="raft-node" artifact="walnut-raft-node"/>
                 <add module="raft-node/kafka" artifact="walnut-kafka"/>
                 <add module="raft-node/cli" artifact="walnut-cli"/>

@@ -106,7 +106,7 @@
     </dependency>
     <dependency>
       <groupId>io.walnut</groupId>
-      <artifactId>walnut-wal-engine</artifactId>
+      <artifactId>walnut-wal</artifactId>
       <type>test-jar</type>
       <scope>test</scope>
     </dependency>

@@ -15,8 +15,14 @@ class DocumentedPackagesTest {
     @Test
     void everyPackageIsInTheArchitecturePage() throws IOException {
         String page = Files.readString(ROOT.resolve("docs/internals/architecture.md"));
-        for (String module :
-                List.of("wal-engine", "raft-node", "raft-node/kafka", "client", "raft-node/cli", "chaos-tests")) {
+        for (String module : List.of(
+                "wal-engine",
+                "wal-engine/logs",
+                "raft-node",
+                "raft-node/kafka",
+                "client",
+                "raft-node/cli",
+                "chaos-tests")) {
             Path sources = ROOT.resolve(module).resolve("src/main/java");
             try (Stream<Path> files = Files.walk(sources)) {
                 assertThat(files.filter(file -> file.getFileName().toString().equals("package-info.java"))

@@ -17,6 +17,7 @@ final class FakeCheckout {
                 "raft-node/cli",
                 "client/testcontainers",
                 "wal-engine",
+                "wal-engine/logs",
                 "raft-node",
                 "raft-node/kafka",
                 "deploy",

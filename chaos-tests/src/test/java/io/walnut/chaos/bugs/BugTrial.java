@@ -176,10 +176,10 @@ final class BugTrial {
         return options;
     }
 
-    /** The tests of the command line start nodes with the helpers of the node's tests. */
+    /** The tests of a module use the helpers of the module that contains it. */
     private static String testClassPath(String module) {
-        return testClasses(module)
-                + (module.equals("raft-node/cli") ? File.pathSeparator + testClasses("raft-node") : "");
+        Path outer = Path.of(module).getParent();
+        return testClasses(module) + (outer == null ? "" : File.pathSeparator + testClasses(outer.toString()));
     }
 
     /** Not on the class path of this module: the nodes of its clusters would log as the engine's tests do. */

@@ -251,16 +251,18 @@ final class PlantedBugs {
         Suite failedSyncs = suite("wal-engine", "io.walnut.wal.crash.FailedSyncTest");
         Suite crashes = suite("wal-engine", "io.walnut.wal.crash.CrashTest");
         Suite damages = suite("wal-engine", "io.walnut.wal.crash.DamageTest");
-        Suite indexFiles = suite("wal-engine", "io.walnut.wal.logs.machine.IndexMaintenanceTest");
+        Suite indexFiles = suite("wal-engine/logs", "io.walnut.wal.logs.machine.IndexMaintenanceTest");
         return List.of(
                 bug(
                         "index-file-not-synced",
                         POWER_CUT_ONE,
-                        suite("wal-engine", "io.walnut.wal.store.LogStoreCrashTest")),
-                bug("index-file-deleted-too-early", suite("wal-engine", "io.walnut.wal.store.LogStoreImagesTest")),
+                        suite("wal-engine/logs", "io.walnut.wal.store.LogStoreCrashTest")),
+                bug("index-file-deleted-too-early", suite("wal-engine/logs", "io.walnut.wal.store.LogStoreImagesTest")),
                 bug("index-checksum-ignored", FaultClass.BIT_ROT_METADATA, indexFiles),
                 bug("image-misses-a-preserved-log", indexFiles),
-                bug("image-misses-a-changed-log", suite("wal-engine", "io.walnut.wal.logs.machine.ImageLayersTest")),
+                bug(
+                        "image-misses-a-changed-log",
+                        suite("wal-engine/logs", "io.walnut.wal.logs.machine.ImageLayersTest")),
                 bug("failed-sync-ignored", SYNC_ERROR, failedSyncs),
                 bug("failed-sync-retried", SYNC_ERROR, failedSyncs),
                 bug("durable-out-of-order", POWER_CUT_ONE, crashes),

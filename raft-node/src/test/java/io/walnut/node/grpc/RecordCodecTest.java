@@ -12,7 +12,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** The record codec of wal-engine and Protobuf read each other. */
+/** The record codec of the WAL and Protobuf read each other. */
 class RecordCodecTest {
     private static byte[] utf8(String text) {
         return text.getBytes(StandardCharsets.UTF_8);

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.abort;
 
 import java.io.IOException;
+import java.lang.module.ModuleDescriptor;
+import java.lang.module.ModuleFinder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.MessageDigest;
@@ -51,6 +53,7 @@ class ArchiveTest {
                         "walnut-client-" + VERSION + ".jar",
                         "walnut-kafka-" + VERSION + ".jar",
                         "walnut-raft-node-" + VERSION + ".jar",
+                        "walnut-wal-" + VERSION + ".jar",
                         "walnut-wal-engine-" + VERSION + ".jar");
         assertThat(Files.readAllLines(home.resolve("deploy/helm/walnut/Chart.yaml")))
                 .contains("version: " + VERSION, "appVersion: " + VERSION);
@@ -104,7 +107,7 @@ class ArchiveTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"walnut-client", "walnut-kafka", "walnut-raft-node", "walnut-wal-engine"})
+    @ValueSource(strings = {"walnut-client", "walnut-kafka", "walnut-raft-node", "walnut-wal", "walnut-wal-engine"})
     void noLibraryHasCommandsBenchmarksOrALoggingConfiguration(String artifact) throws Exception {
         assertThat(entries(home.resolve("lib/" + artifact + "-" + VERSION + ".jar")))
                 .isNotEmpty()
@@ -135,7 +138,8 @@ class ArchiveTest {
         "walnut-client, io/walnut/client/Walnut",
         "walnut-spring-boot-starter, io/walnut/spring/WalnutCustomizer",
         "walnut-testcontainers, io/walnut/testcontainers/WalnutContainer",
-        "walnut-wal-engine, io/walnut/wal/Wal"
+        "walnut-wal, io/walnut/wal/Wal",
+        "walnut-wal-engine, io/walnut/wal/store/LogStore"
     })
     void eachLibraryHasClassesSourcesAndJavadoc(String artifact, String type) throws Exception {
         assertThat(entries(artifact(artifact, ".jar"))).contains(type + ".class");
@@ -144,12 +148,26 @@ class ArchiveTest {
     }
 
     @Test
+    void theModuleOfTheEngineExportsAllItsPackagesAndBringsTheWal() {
+        var finder = ModuleFinder.of(artifact("walnut-wal-engine", ".jar"), artifact("walnut-wal", ".jar"));
+        ModuleDescriptor engine = finder.find("io.walnut.wal").orElseThrow().descriptor();
+
+        assertThat(engine.exports())
+                .extracting(ModuleDescriptor.Exports::source)
+                .hasSameElementsAs(engine.packages());
+        assertThat(engine.requires())
+                .filteredOn(each -> each.modifiers().contains(ModuleDescriptor.Requires.Modifier.TRANSITIVE))
+                .singleElement()
+                .satisfies(wal -> assertThat(finder.find(wal.name())).isPresent());
+    }
+
+    @Test
     void thePomsNeedNoParentAndNoProperty() throws Exception {
         Path repository = home.resolve("maven-repository");
 
         assertThat(filesIn(repository))
                 .filteredOn(name -> name.endsWith(".pom"))
-                .hasSize(9)
+                .hasSize(10)
                 .allSatisfy(name -> assertThat(repository.resolve(name))
                         .content()
                         .contains("<version>" + VERSION + "</version>")

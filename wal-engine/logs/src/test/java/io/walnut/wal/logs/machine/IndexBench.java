@@ -26,9 +26,9 @@ import java.util.stream.Stream;
  * processor time of its only thread.
  *
  * <pre>
- * mvn -q -pl wal-engine test-compile dependency:build-classpath -Dmdep.outputFile=target/classpath
+ * mvn -q -pl wal-engine/logs -am test-compile dependency:build-classpath -Dmdep.outputFile=target/classpath
  * java -Xmx512m -Xmn128m -XX:+UseSerialGC -XX:MarkSweepDeadRatio=0 \
- *   -cp "wal-engine/target/classes:wal-engine/target/test-classes:$(cat wal-engine/target/classpath)" \
+ *   -cp "wal-engine/logs/target/classes:wal-engine/logs/target/test-classes:$(cat wal-engine/logs/target/classpath)" \
  *   io.walnut.wal.logs.machine.IndexBench DIR 1000000000 100000
  * </pre>
  *

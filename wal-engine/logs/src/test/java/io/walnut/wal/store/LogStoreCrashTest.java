@@ -64,7 +64,7 @@ class LogStoreCrashTest {
                 images += scenario(seed);
             } catch (Throwable e) {
                 throw new AssertionError(
-                        "repeat: mvn -pl wal-engine test -Dtest=LogStoreCrashTest -Dwalnut.seed=" + seed, e);
+                        "repeat: mvn -pl wal-engine/logs -am test -Dtest=LogStoreCrashTest -Dwalnut.seed=" + seed, e);
             }
         }
         System.out.println("crash images of a store, opened again: " + images);

@@ -51,7 +51,9 @@ class LogStateMachineModelTest {
                 round(seed);
             } catch (Throwable e) {
                 throw new AssertionError(
-                        "repeat: mvn -pl wal-engine test -Dtest=LogStateMachineModelTest -Dwalnut.seed=" + seed, e);
+                        "repeat: mvn -pl wal-engine/logs -am test -Dtest=LogStateMachineModelTest -Dwalnut.seed="
+                                + seed,
+                        e);
             }
         }
     }
