@@ -4,6 +4,7 @@ import io.walnut.node.support.BuildVersion;
 import java.util.List;
 import java.util.Locale;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import picocli.CommandLine;
 import picocli.CommandLine.Help;
 import picocli.CommandLine.Model.ArgSpec;
@@ -46,14 +47,26 @@ final class ManPage {
         text(name(command) + " - " + summary(command));
         line(".SH SYNOPSIS");
         text(synopsis());
+        if (!olderOptions().isEmpty()) {
+            line(".PP");
+            text("Older scripts can also use "
+                    + olderOptions().stream().map(OptionSpec::longestName).collect(Collectors.joining(", ")) + ".");
+        }
         line(".SH DESCRIPTION");
         paragraph(spec.usageMessage().description());
         if (spec.usageMessage().footer().length > 0) {
             line(".PP");
             paragraph(spec.usageMessage().footer());
         }
-        arguments("ARGUMENTS", spec.positionalParameters());
-        arguments("OPTIONS", spec.options());
+        arguments(
+                "ARGUMENTS",
+                spec.positionalParameters().stream()
+                        .filter(each -> !each.hidden())
+                        .toList());
+        arguments(
+                "OPTIONS",
+                spec.options().stream().filter(option -> !option.hidden()).toList());
+        arguments("OLDER OPTIONS", olderOptions());
         commands();
         examples();
         CommandLine parent = command.getParent();
@@ -76,16 +89,20 @@ final class ManPage {
         return synopsis;
     }
 
+    /** Returns the options that {@code --help} leaves out because another one has taken their place. An internal one has no description. */
+    private List<OptionSpec> olderOptions() {
+        return spec.options().stream()
+                .filter(option -> option.hidden() && option.description().length > 0)
+                .toList();
+    }
+
     private void arguments(String heading, List<? extends ArgSpec> all) {
-        if (all.stream().allMatch(ArgSpec::hidden)) {
-            return;
+        if (!all.isEmpty()) {
+            line(".SH " + heading);
         }
-        line(".SH " + heading);
         for (ArgSpec argument : all) {
-            if (!argument.hidden()) {
-                line(".TP\n" + label(argument));
-                paragraph(argument.description());
-            }
+            line(".TP\n" + label(argument));
+            paragraph(argument.description());
         }
     }
 

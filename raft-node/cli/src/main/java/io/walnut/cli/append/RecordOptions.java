@@ -114,6 +114,7 @@ final class RecordOptions {
 
     @Option(
             names = "--expect-key",
+            hidden = true,
             paramLabel = "OFFSET",
             description =
                     "Append only if the newest record of the first line's key is at this offset, or if that key is 'absent'; all lines as one atomic batch. Prefer --if-version, which is never ambiguous.")
@@ -122,6 +123,7 @@ final class RecordOptions {
 
     @Option(
             names = "--expect-key-in",
+            hidden = true,
             paramLabel = "PARTITION",
             description = "With --expect-key on a topic: the log that 'walnut get --output json' has printed.")
     @Nullable

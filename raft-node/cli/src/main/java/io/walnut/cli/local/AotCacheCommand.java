@@ -47,7 +47,7 @@ public final class AotCacheCommand implements Callable<Integer> {
     boolean tls;
 
     /** For {@code CacheCreation}, which cannot write to the installation. */
-    @Option(names = "--user-cache", hidden = true, paramLabel = "FILE", description = "Create this file instead.")
+    @Option(names = "--user-cache", hidden = true, paramLabel = "FILE")
     @Nullable
     Path userCache;
 

@@ -44,7 +44,7 @@ public final class SettingsOptions {
     Long maxBytes;
 
     @Option(
-            names = {"--seal-idle", "--idle-seal"},
+            names = "--idle-seal",
             paramLabel = "TIME",
             converter = AgeConverter.class,
             description = "Seal the log when nothing has been appended for this long: 30m, 1d; none to leave it open.")
@@ -67,7 +67,7 @@ public final class SettingsOptions {
     @Option(
             names = "--index-keys",
             negatable = true,
-            description = "Index every record by its key, for 'walnut get', 'walnut history' and --expect-key.")
+            description = "Index every record by its key, for 'walnut get', 'walnut history' and --if-version.")
     @Nullable
     Boolean indexKeys;
 
@@ -80,7 +80,7 @@ public final class SettingsOptions {
     Duration keepDeletes;
 
     @Option(
-            names = {"--min-compaction-lag", "--compaction-lag"},
+            names = "--min-compaction-lag",
             paramLabel = "TIME",
             converter = AgeConverter.class,
             description = "Compact only records that are at least this old: 10m, 1d; none for all records.")
@@ -100,7 +100,7 @@ public final class SettingsOptions {
     Compression compression;
 
     @Option(
-            names = {"--max-record-bytes", "--max-record-size"},
+            names = "--max-record-bytes",
             paramLabel = "SIZE",
             converter = SizeConverter.class,
             description = "Refuse larger records; none for the limit of the cluster.")
@@ -108,7 +108,7 @@ public final class SettingsOptions {
     Long maxRecordSize;
 
     @Option(
-            names = {"--max-bytes-per-second", "--quota-bytes"},
+            names = "--max-bytes-per-second",
             paramLabel = "SIZE",
             converter = SizeConverter.class,
             description = "Bytes per second that all writers together may append; none for no limit.")
@@ -116,7 +116,7 @@ public final class SettingsOptions {
     Long quotaBytes;
 
     @Option(
-            names = {"--max-appends-per-second", "--quota-appends"},
+            names = "--max-appends-per-second",
             paramLabel = "N",
             converter = CountConverter.class,
             description = "Batches per second that all writers together may append; none for no limit.")
@@ -161,6 +161,56 @@ public final class SettingsOptions {
             description = "The response to a stored web hook: receipt (the default), empty or twiml.")
     @Nullable
     String webHookResponse;
+
+    @Option(
+            names = "--seal-idle",
+            hidden = true,
+            paramLabel = "TIME",
+            converter = AgeConverter.class,
+            description = "The same as --idle-seal.")
+    void sealIdle(Duration value) {
+        sealIdle = value;
+    }
+
+    @Option(
+            names = "--compaction-lag",
+            hidden = true,
+            paramLabel = "TIME",
+            converter = AgeConverter.class,
+            description = "The same as --min-compaction-lag.")
+    void compactionLag(Duration value) {
+        compactionLag = value;
+    }
+
+    @Option(
+            names = "--max-record-size",
+            hidden = true,
+            paramLabel = "SIZE",
+            converter = SizeConverter.class,
+            description = "The same as --max-record-bytes.")
+    void maxRecordSize(long value) {
+        maxRecordSize = value;
+    }
+
+    @Option(
+            names = "--quota-bytes",
+            hidden = true,
+            paramLabel = "SIZE",
+            converter = SizeConverter.class,
+            description = "The same as --max-bytes-per-second.")
+    void quotaBytes(long value) {
+        quotaBytes = value;
+    }
+
+    @Option(
+            names = "--quota-appends",
+            hidden = true,
+            paramLabel = "N",
+            converter = CountConverter.class,
+            description = "The same as --max-appends-per-second.")
+    void quotaAppends(long value) {
+        quotaAppends = value;
+    }
 
     boolean changesWebHook() {
         return Stream.of(webHookHeaders, webHookKey, webHookIdempotencyKey, webHookChallenge, webHookResponse)

@@ -20,6 +20,7 @@ import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import picocli.CommandLine;
 
@@ -100,5 +101,26 @@ class SettingsInterfacesTest {
                 .logs();
         assertThat(logs.policy(1).values(logs.settings(1)))
                 .allSatisfy((each, value) -> assertThat(value).as(each.key()).isEqualTo(each == setting ? 1 : 0));
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "--seal-idle, --idle-seal, 1h",
+        "--compaction-lag, --min-compaction-lag, 1h",
+        "--max-record-size, --max-record-bytes, 1KiB",
+        "--quota-bytes, --max-bytes-per-second, 1KiB",
+        "--quota-appends, --max-appends-per-second, 7"
+    })
+    void anOlderNameWorksButIsNotShown(String older, String newer, String value) {
+        LogSettings changed =
+                CommandLine.populateCommand(new SettingsOptions(), older, value).on(LogSettings.UNCHANGED);
+
+        assertThat(changed)
+                .isNotEqualTo(LogSettings.UNCHANGED)
+                .isEqualTo(CommandLine.populateCommand(new SettingsOptions(), newer, value)
+                        .on(LogSettings.UNCHANGED));
+        assertThat(new CommandLine(new SettingsOptions()).getUsageMessage())
+                .contains(newer)
+                .doesNotContain(older);
     }
 }
