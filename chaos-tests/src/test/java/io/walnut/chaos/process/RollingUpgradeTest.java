@@ -10,6 +10,7 @@ import io.walnut.chaos.cluster.UpgradeCluster;
 import io.walnut.cli.local.LocalCluster;
 import io.walnut.cli.local.NodeLayout;
 import io.walnut.client.Alarms;
+import io.walnut.client.LogSettings;
 import io.walnut.client.Walnut;
 import io.walnut.testing.Await;
 import java.io.IOException;
@@ -24,6 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Restarts three processes one by one under load. */
@@ -105,6 +107,58 @@ class RollingUpgradeTest {
             Await.await(
                     "no alarm is left", () -> new Alarms(walnut.admin()).list().isEmpty());
         }
+    }
+
+    /** The manual allows a rolling upgrade from every release but the first, and a rollback until it is finalized. */
+    @ParameterizedTest
+    @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "RELEASE_0_1")
+    void everyReleaseIsUpgradedAndRolledBackUnderLoad(OldVersion release) throws Exception {
+        LocalCluster cluster =
+                LocalCluster.create(directory, LogContent.steadyNodes().with("snapshot.every", "5s"));
+        try (UpgradeCluster versions = new UpgradeCluster(cluster, release.home());
+                Walnut walnut = LogContent.connect(cluster)) {
+            versions.startAll();
+            cluster.awaitReady(LocalCluster.START_TIMEOUT);
+            if (release == OldVersion.RELEASE_0_3) { // it switches to its version of the state only on demand
+                walnut.partitioned("topic").create(2, LogSettings.KEEP_ALL);
+            }
+            try (NumberedLoad load = new NumberedLoad(walnut)) {
+                Progress appends = () -> load.awaitMore(100);
+                roll(cluster, appends, id -> upgrade(versions, id));
+                assertThat(upgradeCommand(cluster, "status").out())
+                        .contains("release " + release.version + " or later");
+                roll(cluster, appends, id -> rollBack(versions, id));
+                roll(cluster, appends, id -> upgrade(versions, id));
+                finalizeAndVerify(cluster, walnut, load);
+            }
+        }
+    }
+
+    @Test
+    void everyNodeOfTheFirstReleaseStopsForItsUpgradeAndNoAppendFails() throws Exception {
+        LocalCluster cluster =
+                LocalCluster.create(directory, LogContent.steadyNodes().with("snapshot.every", "5s"));
+        try (UpgradeCluster versions = new UpgradeCluster(cluster, OldVersion.RELEASE_0_1.home());
+                Walnut walnut = LogContent.connect(cluster)) {
+            versions.startAll();
+            cluster.awaitReady(LocalCluster.START_TIMEOUT);
+            try (NumberedLoad load = new NumberedLoad(walnut)) {
+                load.awaitMore(500);
+                cluster.stop();
+                versions.nodes().forEach(versions::upgrade);
+                versions.startAll();
+                cluster.awaitReady(LocalCluster.START_TIMEOUT);
+                finalizeAndVerify(cluster, walnut, load);
+            }
+        }
+    }
+
+    private static void finalizeAndVerify(LocalCluster cluster, Walnut walnut, NumberedLoad load) throws Exception {
+        load.awaitMore(100);
+        assertThat(upgradeCommand(cluster, "finalize").out()).contains("release 0.6.0 or later");
+        load.awaitMore(100);
+        load.verifyAt(cluster.nodes());
+        assertThat(LogContent.commonHash(walnut)).isNotEmpty();
     }
 
     @Test
