@@ -17,6 +17,10 @@ jobs:
   linux:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        step: [verify, agents, nodes, chaos, engine, advisories]
     steps:
       - uses: actions/checkout@v5
         with:
@@ -30,12 +34,14 @@ jobs:
           go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
           echo "$(go env GOPATH)/bin" >>"$GITHUB_PATH"
       # As root, because it installs packages, and tests create network namespaces and loop devices.
-      - name: Run the gate
-        run: sudo env "PATH=$PATH" "JAVA_HOME=$JAVA_HOME" OSV_REQUIRED=true .ci/run
+      - name: Run a step of the gate
+        env:
+          STEP: ${{ matrix.step }}
+        run: sudo env "PATH=$PATH" "JAVA_HOME=$JAVA_HOME" OSV_REQUIRED=true .ci/run "$STEP"
       - uses: actions/upload-artifact@v5
         if: failure()
         with:
-          name: test-reports-linux
+          name: test-reports-${{ matrix.step }}
           path: '**/target/surefire-reports'
 
   macos:

@@ -1,6 +1,9 @@
 name: Long suites
 
 on:
+  # After a push, only the slices whose subject has changed: .ci/subjects
+  push:
+    branches: [main]
   schedule:
     - cron: '17 1 * * 6'
   workflow_dispatch:
@@ -18,11 +21,17 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+          fetch-depth: 0
       - id: list
-        run: echo "slices=$(.ci/long --list | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
+        env:
+          BEFORE: ${{ github.event.before }}
+        run: |
+          if [ -n "$BEFORE" ]; then .ci/long --changed "$BEFORE"; else .ci/long --list; fi >"$RUNNER_TEMP/slices"
+          echo "slices=$(jq -Rnc '[inputs]' <"$RUNNER_TEMP/slices")" >>"$GITHUB_OUTPUT"
 
   slice:
     needs: list
+    if: needs.list.outputs.slices != '[]'
     # The cluster of three machines needs cgroup v1, which GitHub's runners lack. Without this variable, its slices report that.
     runs-on: ${{ startsWith(matrix.slice, 'kubernetes') && !contains(matrix.slice, 'chart') && vars.CGROUP_V1_RUNNER || 'ubuntu-24.04' }}
     timeout-minutes: 55
@@ -61,7 +70,7 @@ jobs:
 
   table:
     needs: slice
-    if: always()
+    if: always() && github.event_name != 'push'
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     steps:

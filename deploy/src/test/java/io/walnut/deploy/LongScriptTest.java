@@ -80,6 +80,18 @@ class LongScriptTest {
     }
 
     @Test
+    void aSliceWithASubjectIsLeftOutUntilThatChanges() throws Exception {
+        slices("always run true\nbugs-1 run true\nfrozen run true\n");
+        Files.writeString(root.resolve(".ci/subjects"), "bugs-* other\n  mvn\nfrozen .gitignore\n");
+        assertThat(sh(COMMIT + " && .ci/long --since HEAD --list").out()).isEqualTo("always\n");
+        assertThat(sh(".ci/long --changed HEAD").out()).isEmpty();
+
+        assertThat(sh("echo >>mvn; .ci/long --changed HEAD").out()).isEqualTo("bugs-1\n");
+        assertThat(sh(".ci/long --since HEAD").out()).contains("2 of 2 slices").doesNotContain("frozen");
+        assertThat(sh(".ci/long --since nowhere").exitCode()).isEqualTo(2);
+    }
+
+    @Test
     void aSliceIsStoppedAtItsLimit() throws Exception {
         slices("endless run sleep 600\n");
         assertThat(sh("WALNUT_SLICE_SECONDS=0 .ci/long").out()).contains("endless: TIMED OUT");

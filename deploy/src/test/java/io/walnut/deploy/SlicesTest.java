@@ -66,6 +66,24 @@ class SlicesTest {
         assertThat(find("(?m)^(\\S+)", slices)).doesNotHaveDuplicates();
     }
 
+    @Test
+    void everySubjectNamesASliceAndPathsThatExist() throws IOException {
+        String subjects = Files.readString(Path.of("../.ci/subjects")).replaceAll("(?m)^#.*", "");
+        assertThat(find("(?m)^(\\S+)", subjects))
+                .isNotEmpty()
+                .allMatch(name -> find("(?m)^(\\S+)", slices).stream().anyMatch(slice -> selects(name, slice)));
+        assertThat(find(" (\\S+)", subjects)).allMatch(path -> Files.exists(Path.of("..", path)));
+    }
+
+    @Test
+    void everyStepOfTheGateIsAJobOfTheWorkflow() throws IOException {
+        String steps = find("(?m)^steps=\\((.*)\\)", Files.readString(Path.of("../.ci/run")))
+                .getFirst();
+        assertThat(Path.of("../.github/workflows/ci.yml"))
+                .content()
+                .contains("step: [" + steps.replace(" ", ", ") + "]");
+    }
+
     private List<String> names(String kind) {
         return find("(?m)^\\S+ +" + kind + "( .*)", slices).stream()
                 .flatMap(words -> find(" (\\w\\S*)", words).stream())
