@@ -22,17 +22,7 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /** Moves and leases the cursors of logs. Used by the applying thread. */
-final class CursorCommands {
-    private final Applied applied;
-    private final StateClock clock;
-    private final LogsById byId;
-
-    CursorCommands(Applied applied, StateClock clock, LogsById byId) {
-        this.applied = applied;
-        this.clock = clock;
-        this.byId = byId;
-    }
-
+record CursorCommands(Applied applied, StateClock clock, LogsById byId) {
     /** Notes a {@link Reread} if a cursor that was {@code before}, or did not exist, has begun anew at an offset. */
     void moved(LogState log, String cursor, @Nullable CursorState before, long offset) {
         if (offset != Command.NO_CURSOR && (before == null || offset < before.offset())) {

@@ -12,41 +12,17 @@ import java.util.List;
 import java.util.Optional;
 
 /** Deletes logs, for good or so that it can be undone. Used by the applying thread. */
-final class DeleteCommands {
-    private final Applied applied;
-    private final StateClock clock;
-    private final Listeners listeners;
-    private final Catalog catalog;
-    private final TopicTable topicTable;
-    private final KeyState keyState;
-    private final ReturnedLogs returned;
-    private final TopicCommands topicCommands;
-    private final DeletedLogs deletedLogs;
-    private final TrimCommands trims;
-
-    DeleteCommands(
-            Applied applied,
-            StateClock clock,
-            Listeners listeners,
-            Catalog catalog,
-            TopicTable topicTable,
-            KeyState keyState,
-            ReturnedLogs returned,
-            TopicCommands topicCommands,
-            DeletedLogs deletedLogs,
-            TrimCommands trims) {
-        this.applied = applied;
-        this.clock = clock;
-        this.listeners = listeners;
-        this.catalog = catalog;
-        this.topicTable = topicTable;
-        this.keyState = keyState;
-        this.returned = returned;
-        this.topicCommands = topicCommands;
-        this.deletedLogs = deletedLogs;
-        this.trims = trims;
-    }
-
+record DeleteCommands(
+        Applied applied,
+        StateClock clock,
+        Listeners listeners,
+        Catalog catalog,
+        TopicTable topicTable,
+        KeyState keyState,
+        ReturnedLogs returned,
+        TopicCommands topicCommands,
+        DeletedLogs deletedLogs,
+        TrimCommands trims) {
     Result deleteAlone(LogState log) {
         return topicCommands.refuseDeletion(log).orElseGet(() -> {
             keyState.formerNames.add(log, topicTable.isReachedByCommonName(log));

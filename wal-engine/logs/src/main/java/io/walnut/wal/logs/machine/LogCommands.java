@@ -12,29 +12,13 @@ import java.util.Map;
 import java.util.Optional;
 
 /** Creates and configures a single log, and sets its cursors and its end. Used by the applying thread. */
-final class LogCommands {
-    private final StateClock clock;
-    private final Catalog catalog;
-    private final KeyState keyState;
-    private final CursorCommands cursorCommands;
-    private final TopicCommands topicCommands;
-    private final TopicCursors topicCursors;
-
-    LogCommands(
-            StateClock clock,
-            Catalog catalog,
-            KeyState keyState,
-            CursorCommands cursorCommands,
-            TopicCommands topicCommands,
-            TopicCursors topicCursors) {
-        this.clock = clock;
-        this.catalog = catalog;
-        this.keyState = keyState;
-        this.cursorCommands = cursorCommands;
-        this.topicCommands = topicCommands;
-        this.topicCursors = topicCursors;
-    }
-
+record LogCommands(
+        StateClock clock,
+        Catalog catalog,
+        KeyState keyState,
+        CursorCommands cursorCommands,
+        TopicCommands topicCommands,
+        TopicCursors topicCursors) {
     Result create(long timestampMs, String name, long requestId, Map<Setting, Long> settings) {
         Optional<String> problem = LogName.problem(name);
         if (problem.isPresent()) {

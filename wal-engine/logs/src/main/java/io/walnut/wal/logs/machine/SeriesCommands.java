@@ -19,32 +19,14 @@ import java.util.function.Function;
 import java.util.function.ObjIntConsumer;
 
 /** Applies the commands that change all logs of a {@link LogSeries}, or none. Used by the applying thread. */
-final class SeriesCommands {
-    private final Listeners listeners;
-    private final Catalog catalog;
-    private final TopicTable topicTable;
-    private final KeyState keyState;
-    private final TopicCommands topicCommands;
-    private final TrimCommands trims;
-    private final DeleteCommands deletes;
-
-    SeriesCommands(
-            Listeners listeners,
-            Catalog catalog,
-            TopicTable topicTable,
-            KeyState keyState,
-            TopicCommands topicCommands,
-            TrimCommands trims,
-            DeleteCommands deletes) {
-        this.listeners = listeners;
-        this.catalog = catalog;
-        this.topicTable = topicTable;
-        this.keyState = keyState;
-        this.topicCommands = topicCommands;
-        this.trims = trims;
-        this.deletes = deletes;
-    }
-
+record SeriesCommands(
+        Listeners listeners,
+        Catalog catalog,
+        TopicTable topicTable,
+        KeyState keyState,
+        TopicCommands topicCommands,
+        TrimCommands trims,
+        DeleteCommands deletes) {
     Result create(Command.CreateSeries create) {
         LogState plain = catalog.log(create.name());
         if (plain != null) {

@@ -35,35 +35,15 @@ import org.jspecify.annotations.Nullable;
  * Keeps each {@link TopicState} in step with its partitions, and applies the commands on it. Does nothing before {@link
  * StateVersion#STORED_TOPICS}. Used by the applying thread.
  */
-final class TopicCommands {
-    private final Applied applied;
-    private final StateClock clock;
-    private final Catalog catalog;
-    private final TopicTable topicTable;
-    private final TransactionTable transactionTable;
-    private final KeyState keyState;
-    private final CursorCommands cursorCommands;
-    private final QueueCommands queueCommands;
-
-    TopicCommands(
-            Applied applied,
-            StateClock clock,
-            Catalog catalog,
-            TopicTable topicTable,
-            TransactionTable transactionTable,
-            KeyState keyState,
-            CursorCommands cursorCommands,
-            QueueCommands queueCommands) {
-        this.applied = applied;
-        this.clock = clock;
-        this.catalog = catalog;
-        this.topicTable = topicTable;
-        this.transactionTable = transactionTable;
-        this.keyState = keyState;
-        this.cursorCommands = cursorCommands;
-        this.queueCommands = queueCommands;
-    }
-
+record TopicCommands(
+        Applied applied,
+        StateClock clock,
+        Catalog catalog,
+        TopicTable topicTable,
+        TransactionTable transactionTable,
+        KeyState keyState,
+        CursorCommands cursorCommands,
+        QueueCommands queueCommands) {
     /** Stores the guessed topics. Runs once, just before the version rises. */
     void adopt() {
         catalog.byId.inOrder().forEachRemaining(first -> {

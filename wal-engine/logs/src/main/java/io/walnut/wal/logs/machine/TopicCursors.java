@@ -16,26 +16,12 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** Creates, changes and removes the cursors and queues of a topic, in all partitions or none. Used by the applying thread. */
-final class TopicCursors {
-    private final Catalog catalog;
-    private final TopicTable topicTable;
-    private final CursorCommands cursorCommands;
-    private final QueueCommands queueCommands;
-    private final TopicCommands topicCommands;
-
-    TopicCursors(
-            Catalog catalog,
-            TopicTable topicTable,
-            CursorCommands cursorCommands,
-            QueueCommands queueCommands,
-            TopicCommands topicCommands) {
-        this.catalog = catalog;
-        this.topicTable = topicTable;
-        this.cursorCommands = cursorCommands;
-        this.queueCommands = queueCommands;
-        this.topicCommands = topicCommands;
-    }
-
+record TopicCursors(
+        Catalog catalog,
+        TopicTable topicTable,
+        CursorCommands cursorCommands,
+        QueueCommands queueCommands,
+        TopicCommands topicCommands) {
     Result configure(List<LogState> partitions, Command.ConfigureTopicQueue command) {
         LogState first = partitions.getFirst();
         String queue = command.queue();

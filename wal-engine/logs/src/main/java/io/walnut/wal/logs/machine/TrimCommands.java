@@ -15,32 +15,14 @@ import io.walnut.wal.logs.state.LogsById;
 import io.walnut.wal.logs.state.PendingMarks;
 
 /** Removes records from a log that stays: by a trim, by retention or by a compaction. Used by the applying thread. */
-final class TrimCommands {
-    private final Applied applied;
-    private final StateClock clock;
-    private final LogsById byId;
-    private final IndexState index;
-    private final KeyState keyState;
-    private final TopicCommands topicCommands;
-    private final ArchiveIndex archive;
-
-    TrimCommands(
-            Applied applied,
-            StateClock clock,
-            LogsById byId,
-            IndexState index,
-            KeyState keyState,
-            TopicCommands topicCommands,
-            ArchiveIndex archive) {
-        this.applied = applied;
-        this.clock = clock;
-        this.byId = byId;
-        this.index = index;
-        this.keyState = keyState;
-        this.topicCommands = topicCommands;
-        this.archive = archive;
-    }
-
+record TrimCommands(
+        Applied applied,
+        StateClock clock,
+        LogsById byId,
+        IndexState index,
+        KeyState keyState,
+        TopicCommands topicCommands,
+        ArchiveIndex archive) {
     Result trim(LogState log, long beforeOffset) {
         if (beforeOffset < 0 || beforeOffset > log.info().endOffset()) {
             return Results.beyondEnd("cannot trim log '" + log.name() + "' before offset " + beforeOffset, log);

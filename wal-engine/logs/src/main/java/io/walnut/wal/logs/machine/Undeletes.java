@@ -11,32 +11,14 @@ import java.util.List;
 import java.util.Map;
 
 /** Brings back deleted logs. Used by the applying thread. */
-final class Undeletes {
-    private final StateClock clock;
-    private final Listeners listeners;
-    private final CursorCommands cursorCommands;
-    private final QueueCommands queueCommands;
-    private final DeletedLogs deletedLogs;
-    private final DeleteCommands deletes;
-    private final Publishing publishing;
-
-    Undeletes(
-            StateClock clock,
-            Listeners listeners,
-            CursorCommands cursorCommands,
-            QueueCommands queueCommands,
-            DeletedLogs deletedLogs,
-            DeleteCommands deletes,
-            Publishing publishing) {
-        this.clock = clock;
-        this.listeners = listeners;
-        this.cursorCommands = cursorCommands;
-        this.queueCommands = queueCommands;
-        this.deletedLogs = deletedLogs;
-        this.deletes = deletes;
-        this.publishing = publishing;
-    }
-
+record Undeletes(
+        StateClock clock,
+        Listeners listeners,
+        CursorCommands cursorCommands,
+        QueueCommands queueCommands,
+        DeletedLogs deletedLogs,
+        DeleteCommands deletes,
+        Publishing publishing) {
     /** No consumer could extend a lock while its log was deleted. */
     Result apply(Command.Undelete undelete) {
         if (undelete.timestampMs() == 0) {
