@@ -13,7 +13,10 @@ import java.util.Objects;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
 import picocli.CommandLine.TypeConversionException;
 
 /** The settings of a log, a mixin for commands that create or change one. */
@@ -60,7 +63,10 @@ public final class SettingsOptions {
     @Nullable
     LogSettings keepLocal;
 
-    @Option(names = "--compact-by-key", negatable = true, description = "Keep only the newest record of each key.")
+    @Option(
+            names = "--compact-by-key",
+            negatable = true,
+            description = "Keep only the newest record of each key. Also allows 'walnut get' and --if-version.")
     @Nullable
     Boolean compactByKey;
 
@@ -168,9 +174,8 @@ public final class SettingsOptions {
             paramLabel = "TIME",
             converter = AgeConverter.class,
             description = "The same as --idle-seal.")
-    void sealIdle(Duration value) {
-        sealIdle = value;
-    }
+    @Nullable
+    Duration olderSealIdle;
 
     @Option(
             names = "--compaction-lag",
@@ -178,9 +183,8 @@ public final class SettingsOptions {
             paramLabel = "TIME",
             converter = AgeConverter.class,
             description = "The same as --min-compaction-lag.")
-    void compactionLag(Duration value) {
-        compactionLag = value;
-    }
+    @Nullable
+    Duration olderCompactionLag;
 
     @Option(
             names = "--max-record-size",
@@ -188,9 +192,8 @@ public final class SettingsOptions {
             paramLabel = "SIZE",
             converter = SizeConverter.class,
             description = "The same as --max-record-bytes.")
-    void maxRecordSize(long value) {
-        maxRecordSize = value;
-    }
+    @Nullable
+    Long olderMaxRecordSize;
 
     @Option(
             names = "--quota-bytes",
@@ -198,9 +201,8 @@ public final class SettingsOptions {
             paramLabel = "SIZE",
             converter = SizeConverter.class,
             description = "The same as --max-bytes-per-second.")
-    void quotaBytes(long value) {
-        quotaBytes = value;
-    }
+    @Nullable
+    Long olderQuotaBytes;
 
     @Option(
             names = "--quota-appends",
@@ -208,9 +210,11 @@ public final class SettingsOptions {
             paramLabel = "N",
             converter = CountConverter.class,
             description = "The same as --max-appends-per-second.")
-    void quotaAppends(long value) {
-        quotaAppends = value;
-    }
+    @Nullable
+    Long olderQuotaAppends;
+
+    @Spec(Spec.Target.MIXEE)
+    CommandSpec command;
 
     boolean changesWebHook() {
         return Stream.of(webHookHeaders, webHookKey, webHookIdempotencyKey, webHookChallenge, webHookResponse)
@@ -237,6 +241,11 @@ public final class SettingsOptions {
     /** Returns these settings with the options that were given. */
     LogSettings on(LogSettings before) {
         LogSettings settings = before;
+        Duration idle = either(sealIdle, olderSealIdle, "--idle-seal");
+        Duration lag = either(compactionLag, olderCompactionLag, "--min-compaction-lag");
+        Long recordBytes = either(maxRecordSize, olderMaxRecordSize, "--max-record-bytes");
+        Long bytes = either(quotaBytes, olderQuotaBytes, "--max-bytes-per-second");
+        Long appends = either(quotaAppends, olderQuotaAppends, "--max-appends-per-second");
         settings = maxAge == null ? settings : settings.withMaxAge(maxAge);
         settings = maxRecords == null ? settings : settings.withMaxRecords(maxRecords);
         settings = maxBytes == null ? settings : settings.withMaxBytes(maxBytes);
@@ -247,13 +256,21 @@ public final class SettingsOptions {
         settings = compactByKey == null ? settings : settings.withCompactByKey(compactByKey);
         settings = indexKeys == null ? settings : settings.withIndexKeys(indexKeys);
         settings = keepDeletes == null ? settings : settings.withKeepDeletes(keepDeletes);
-        settings = compactionLag == null ? settings : settings.withMinCompactionLag(compactionLag);
+        settings = lag == null ? settings : settings.withMinCompactionLag(lag);
         settings = idempotencyWindow == null ? settings : settings.withIdempotencyWindow(idempotencyWindow);
         settings = compression == null ? settings : settings.withCompression(compression);
-        settings = maxRecordSize == null ? settings : settings.withMaxRecordBytes(maxRecordSize);
-        settings = quotaBytes == null ? settings : settings.withMaxBytesPerSecond(quotaBytes);
-        settings = quotaAppends == null ? settings : settings.withMaxAppendsPerSecond(quotaAppends);
-        return sealIdle == null ? settings : settings.withIdleSeal(sealIdle);
+        settings = recordBytes == null ? settings : settings.withMaxRecordBytes(recordBytes);
+        settings = bytes == null ? settings : settings.withMaxBytesPerSecond(bytes);
+        settings = appends == null ? settings : settings.withMaxAppendsPerSecond(appends);
+        return idle == null ? settings : settings.withIdleSeal(idle);
+    }
+
+    private <T> @Nullable T either(@Nullable T value, @Nullable T older, String option) {
+        if (value != null && older != null) {
+            throw new ParameterException(
+                    command.commandLine(), option + " is also given under its older name; leave that one out");
+        }
+        return value != null ? value : older;
     }
 
     /** Parses a time, or {@code none} as zero. */

@@ -2,6 +2,7 @@ package io.walnut.cli.log;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.common.io.Resources;
 import io.walnut.client.LogSettings;
@@ -68,12 +69,12 @@ class SettingsInterfacesTest {
     @Test
     void theCommandLineHasAnOptionForEverySetting() {
         Map<String, String> samples = Map.of("TIME", "1h", "SIZE", "1GiB", "TIME|SIZE", "1h", "N", "1", "CODEC", "LZ4");
-        var options = new SettingsOptions();
-        var parser = new CommandLine(options);
-        parser.parseArgs(parser.getCommandSpec().options().stream()
-                .map(option -> option.longestName() + "=" + samples.getOrDefault(option.paramLabel(), "true"))
-                .toArray(String[]::new));
-        assertThat(options.on(LogSettings.UNCHANGED).toMap()).containsOnlyKeys(KEYS);
+        String[] arguments = new CommandLine(new WithSettings())
+                .getCommandSpec().options().stream()
+                        .filter(option -> !option.hidden())
+                        .map(option -> option.longestName() + "=" + samples.getOrDefault(option.paramLabel(), "true"))
+                        .toArray(String[]::new);
+        assertThat(parse(arguments).toMap()).containsOnlyKeys(KEYS);
     }
 
     @ParameterizedTest
@@ -112,15 +113,22 @@ class SettingsInterfacesTest {
         "--quota-appends, --max-appends-per-second, 7"
     })
     void anOlderNameWorksButIsNotShown(String older, String newer, String value) {
-        LogSettings changed =
-                CommandLine.populateCommand(new SettingsOptions(), older, value).on(LogSettings.UNCHANGED);
-
-        assertThat(changed)
-                .isNotEqualTo(LogSettings.UNCHANGED)
-                .isEqualTo(CommandLine.populateCommand(new SettingsOptions(), newer, value)
-                        .on(LogSettings.UNCHANGED));
-        assertThat(new CommandLine(new SettingsOptions()).getUsageMessage())
+        assertThat(parse(older, value)).isNotEqualTo(LogSettings.UNCHANGED).isEqualTo(parse(newer, value));
+        assertThatThrownBy(() -> parse(older, value, newer, value)).hasMessageContaining(newer + " is also given");
+        assertThat(new CommandLine(new WithSettings()).getUsageMessage())
                 .contains(newer)
                 .doesNotContain(older);
+    }
+
+    private static LogSettings parse(String... arguments) {
+        return CommandLine.populateCommand(new WithSettings(), arguments)
+                .options
+                .on(LogSettings.UNCHANGED);
+    }
+
+    @CommandLine.Command
+    static final class WithSettings {
+        @CommandLine.Mixin
+        SettingsOptions options = new SettingsOptions();
     }
 }
