@@ -70,7 +70,7 @@ public final class GetCommand implements Callable<Integer>, PrintingCommand {
             if (printsVersion) {
                 if (version.isEmpty()) {
                     throw new IOException(
-                            "keys have no versions until the upgrade is finalized; run 'walnut upgrade finalize'");
+                            "keys have no versions until the upgrade is finalized; run 'walnut upgrade finalize', which rules out a rollback, or use 'walnut append --expect-key' until then");
                 }
                 if (client.output == Output.TABLE) {
                     terminal.print(found.version());

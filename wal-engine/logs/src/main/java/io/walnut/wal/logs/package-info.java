@@ -1,6 +1,6 @@
 /**
  * Many named logs in one WAL. This package has the values and encodings that its subpackages share, and the types that {@code
- * LogStore} exposes.
+ * LogStore} exposes. Only the latter are API.
  *
  * <pre>
  *  Command --bytes--&gt; WAL record at an LSN --&gt; LogStateMachine.apply(lsn, command) --&gt; Result

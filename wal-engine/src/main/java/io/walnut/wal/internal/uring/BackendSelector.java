@@ -12,6 +12,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.Locale;
 import java.util.NoSuchElementException;
+import java.util.Objects;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -144,7 +145,9 @@ public final class BackendSelector {
         // Without this permission the JDK prints a warning, and a later one will refuse. The default must not cause
         // either.
         if (wanted == Backend.AUTO && !BackendSelector.class.getModule().isNativeAccessEnabled()) {
-            return "native access is not enabled: start Java with --enable-native-access=ALL-UNNAMED";
+            return "native access is not enabled: start Java with --enable-native-access="
+                    + Objects.requireNonNullElse(
+                            BackendSelector.class.getModule().getName(), "ALL-UNNAMED");
         }
         return null;
     }
