@@ -286,7 +286,7 @@ final class PlantedBugs {
                 bug(
                         "directory-not-synced-for-a-vote",
                         POWER_CUT_ALL,
-                        suite("raft-node", "io.walnut.node.raft.vote.DurableFilesTest")),
+                        suite("raft-node", "io.walnut.node.files.DurableFilesTest")),
                 bug(
                         "empty-disk-votes",
                         FaultClass.DISK_LOST,

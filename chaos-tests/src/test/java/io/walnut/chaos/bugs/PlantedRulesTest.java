@@ -51,6 +51,14 @@ class PlantedRulesTest {
             assertThat(Workloads.named(run.workload())).isNotNull();
             assertThat(ClusterBackends.named(run.backend())).isNotNull();
         }
+        if (bug.owner() instanceof Suite suite) {
+            assertThat(Path.of(
+                            "..",
+                            suite.module(),
+                            "src/test/java",
+                            suite.testClass().replace('.', '/') + ".java"))
+                    .exists();
+        }
         assertThat(Files.readString(bug.rules())).as("says when it was reached").contains("hit()");
     }
 

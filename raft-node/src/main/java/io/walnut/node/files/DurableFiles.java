@@ -1,11 +1,9 @@
 package io.walnut.node.files;
 
-import io.walnut.node.raft.vote.StartRefusedException;
 import io.walnut.node.security.OwnerOnly;
 import io.walnut.wal.io.GradualDeletion;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
 import java.nio.channels.FileChannel;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
@@ -17,7 +15,6 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
-import java.util.zip.CRC32C;
 
 /** Operations on files and directories that must survive a power cut. */
 public final class DurableFiles {
@@ -46,23 +43,6 @@ public final class DurableFiles {
         syncTree(fresh);
         Files.move(fresh, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
         syncDirectory(parent(file));
-    }
-
-    /** Reads a file that begins with the CRC32C of the rest, three letters and a version digit. Refuses an intact one of a newer version. */
-    public static ByteBuffer readUnlessNewer(Path file, int magic) throws IOException {
-        ByteBuffer bytes = ByteBuffer.wrap(Files.readAllBytes(file)).order(ByteOrder.LITTLE_ENDIAN);
-        if (bytes.limit() >= 2 * Integer.BYTES) {
-            CRC32C crc = new CRC32C();
-            crc.update(bytes.duplicate().position(Integer.BYTES));
-            int found = bytes.getInt(Integer.BYTES);
-            if (bytes.getInt(0) == (int) crc.getValue() && (found << 8) == (magic << 8) && found > magic) {
-                throw new StartRefusedException(
-                        StartRefusedException.Reason.NEWER_FORMAT,
-                        file,
-                        "found the newer format " + (char) (found >>> 24) + ", expected " + (char) (magic >>> 24));
-            }
-        }
-        return bytes;
     }
 
     /** Makes the directory's entries durable. Ratis never does this, and a power cut can undo a rename without it. */

@@ -7,12 +7,10 @@ import io.walnut.client.LogSettings;
 import io.walnut.client.TopicDetails;
 import io.walnut.client.TopicInfo;
 import io.walnut.client.WebHookSettings;
-import io.walnut.wal.logs.LogPolicy.Setting;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
@@ -68,11 +66,7 @@ public final class LogRows {
             WebHookSettings webHook,
             Map<String, Long> lag,
             Output output) {
-        Map<String, Object> settings = new LinkedHashMap<>();
-        Map<String, Object> values = given.toMap();
-        for (Setting setting : Setting.values()) {
-            settings.put(setting.key(), Objects.requireNonNull(values.get(setting.key())));
-        }
+        Map<String, Object> settings = new LinkedHashMap<>(given.toMap());
         settings.put("webhook_headers", String.join(",", webHook.headers()));
         settings.put("webhook_key", String.join(",", webHook.key()));
         settings.put("webhook_idempotency_key", String.join(",", webHook.idempotencyKey()));

@@ -1,6 +1,5 @@
 package io.walnut.node.raft.vote;
 
-import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.vote.StartRefusedException.Reason;
 import io.walnut.node.raft.vote.VotingRule.WatermarkState;
 import java.io.IOException;
@@ -50,7 +49,7 @@ public record AckWatermark(TermIndex end, boolean voteless, Map<String, TermInde
 
     /** Returns nothing if the file is damaged. */
     static Optional<AckWatermark> read(Path file) throws IOException {
-        return Files.exists(file) ? decode(DurableFiles.readUnlessNewer(file, MAGIC)) : Optional.of(NONE);
+        return Files.exists(file) ? decode(VoteFile.readUnlessNewer(file, MAGIC)) : Optional.of(NONE);
     }
 
     /** Compares the file with the log, and logs a loss. */

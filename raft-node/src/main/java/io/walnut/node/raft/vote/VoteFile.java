@@ -1,8 +1,11 @@
 package io.walnut.node.raft.vote;
 
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.zip.CRC32C;
@@ -99,5 +102,22 @@ record VoteFile(UUID groupId, String peerId, Vote current, Vote previous, int st
         CRC32C crc = new CRC32C();
         crc.update(bytes);
         return (int) crc.getValue();
+    }
+
+    /** Reads a file that begins with the CRC32C of the rest, three letters and a version digit. Refuses an intact one of a newer version. */
+    static ByteBuffer readUnlessNewer(Path file, int magic) throws IOException {
+        ByteBuffer bytes = ByteBuffer.wrap(Files.readAllBytes(file)).order(ByteOrder.LITTLE_ENDIAN);
+        if (bytes.limit() >= 2 * Integer.BYTES) {
+            CRC32C crc = new CRC32C();
+            crc.update(bytes.duplicate().position(Integer.BYTES));
+            int found = bytes.getInt(Integer.BYTES);
+            if (bytes.getInt(0) == (int) crc.getValue() && (found << 8) == (magic << 8) && found > magic) {
+                throw new StartRefusedException(
+                        StartRefusedException.Reason.NEWER_FORMAT,
+                        file,
+                        "found the newer format " + (char) (found >>> 24) + ", expected " + (char) (magic >>> 24));
+            }
+        }
+        return bytes;
     }
 }

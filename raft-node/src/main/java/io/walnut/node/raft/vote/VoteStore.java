@@ -280,7 +280,7 @@ public final class VoteStore {
         if (!Files.exists(file)) {
             return null;
         }
-        Optional<VoteFile> copy = VoteFile.decode(DurableFiles.readUnlessNewer(file, VoteFile.MAGIC));
+        Optional<VoteFile> copy = VoteFile.decode(VoteFile.readUnlessNewer(file, VoteFile.MAGIC));
         int needed = copy.map(VoteFile::stateVersion).orElse(0);
         if (needed > StateVersion.latest()) {
             throw new StartRefusedException(

@@ -223,7 +223,7 @@ public final class BatchCheck {
             throw tooLarge(
                     ordinal,
                     size + " bytes; the limit of this log is " + policy.maxRecordBytes()
-                            + " (--max-record-size): split it, or change the settings of the log" + counted);
+                            + " (--max-record-bytes): split it, or change the settings of the log" + counted);
         }
     }
 

@@ -72,8 +72,9 @@ class ArchitectureTest {
             .that()
             .resideInAPackage("..logs.machine")
             .and()
-            .haveNameNotMatching(".*\\.(LogStateMachine|ExtentReader|HeapLimit|IdleProducers|IndexMaintenance|IndexPage"
-                    + "|LargestLogs|LogExport|PagePlanner|StateCheck)(\\$.*)?")
+            .haveNameNotMatching(
+                    ".*\\.(LogStateMachine|ExtentReader|ExtentSearch|HeapLimit|IdleProducers|IndexMaintenance|IndexPage"
+                            + "|LargestLogs|LogExport|PagePlanner|StateCheck)(\\$.*)?")
             .should()
             .dependOnClassesThat()
             .haveSimpleName("LogStateMachine");

@@ -173,7 +173,7 @@ class EngineAloneTest {
     /** What the page quotes is what is compiled here. */
     @Test
     void thePageQuotesTheseExamples() throws Exception {
-        String page = Files.readString(Path.of("..", "docs", "develop/engine.md"));
+        String page = Files.readString(Path.of("../..", "docs", "develop/engine.md"));
         String source = Files.readString(
                 Path.of("src", "test", "java", "io", "walnut", "wal", "store", "EngineAloneTest.java"));
         for (String example : List.of("wal", "store", "interval", "compact", "copies")) {

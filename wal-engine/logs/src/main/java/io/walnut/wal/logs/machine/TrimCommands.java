@@ -45,7 +45,7 @@ record TrimCommands(
         archive.trimmed(before, log.startOffset());
     }
 
-    /** Once batches may be in index.files(), only {@link Retain} can enforce the limits on age and bytes. */
+    /** Once batches may be in files, only {@link Retain} can enforce the limits on age and bytes. */
     Result expire(Expire expire) {
         long nowMs = expire.timestampMs();
         clock.advanceProvisionalTime(nowMs);

@@ -1030,7 +1030,7 @@ public final class LogState extends BatchIndex {
      * Returns the offset to which the log must be trimmed according to its settings; its start if nothing is due.
      *
      * @param withinLimits the result of {@link LogBatches#offsetWithinLimits}
-     * @param skipsGaps see {@code LogStateMachine.retentionSkipsGaps}
+     * @param skipsGaps see {@code Retention.skipsGaps}
      */
     public synchronized long dueOffset(long withinLimits, boolean skipsGaps) {
         long due = expiredOffset(withinLimits, skipsGaps);
