@@ -1,6 +1,7 @@
 package io.walnut.spring;
 
 import java.lang.reflect.Type;
+import java.time.DayOfWeek;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.LocalDate;
@@ -36,6 +37,7 @@ record JsonCodec(JsonMapper mapper) implements WalnutCodec {
     /** Has what the common settings of a mapper write in another way. */
     record Sample(
             String someName,
+            DayOfWeek day,
             Constant constant,
             Instant time,
             Date oldTime,
@@ -68,6 +70,7 @@ record JsonCodec(JsonMapper mapper) implements WalnutCodec {
             return JsonMapper.shared()
                     .readTree(mapper.writeValueAsBytes(new Sample(
                             "a",
+                            DayOfWeek.MONDAY,
                             Constant.NAME,
                             Instant.EPOCH,
                             Date.from(Instant.EPOCH),

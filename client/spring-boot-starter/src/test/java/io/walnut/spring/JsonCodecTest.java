@@ -13,7 +13,7 @@ class JsonCodecTest {
     private final JsonMapper defaults = new JsonMapper();
 
     @ParameterizedTest
-    @EnumSource(names = {"WRITE_ENUMS_USING_TO_STRING", "WRITE_ENUMS_USING_INDEX"})
+    @EnumSource(names = {"WRITE_ENUMS_USING_TO_STRING", "WRITE_ENUMS_USING_INDEX", "WRITE_ENUMS_TO_LOWERCASE"})
     void anotherFormOfEnumsIsNoticed(EnumFeature feature) {
         JsonMapper changed = JsonMapper.builder()
                 .configure(feature, !feature.enabledByDefault())
