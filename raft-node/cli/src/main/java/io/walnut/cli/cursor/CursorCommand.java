@@ -1,5 +1,6 @@
 package io.walnut.cli.cursor;
 
+import io.walnut.cli.group.GroupCommand;
 import io.walnut.cli.log.Partitions;
 import io.walnut.cli.log.RawDetails;
 import io.walnut.cli.options.ClientCommand;
@@ -207,6 +208,7 @@ public final class CursorCommand implements Runnable {
             walnut.removeCursor(log, cursor);
             Map<String, @Nullable Object> removed = new LinkedHashMap<>();
             removed.put("removed", cursor);
+            GroupCommand.warnOfRemoval(terminal, cursor);
             client.output.print(terminal, removed);
         }
     }

@@ -327,13 +327,18 @@ public final class GroupCommand implements Runnable {
         protected void run(Walnut walnut) throws IOException {
             String group = fullName(walnut.groups(), name, terminal);
             walnut.groups().delete(group);
-            if (group.startsWith(LetterCommand.CURSOR_PREFIX)) {
-                terminal.err()
-                        .println(
-                                "walnut: this cursor marked the dead letters that have been used; the next 'group redeliver'"
-                                        + " or 'group replay' repeats all of them");
-            }
+            warnOfRemoval(terminal, group);
             client.output.print(terminal, row(List.of("removed"), group));
+        }
+    }
+
+    /** Says what the removal of a cursor means, if it has marked the used dead letters. */
+    public static void warnOfRemoval(Terminal terminal, String cursor) {
+        if (cursor.startsWith(LetterCommand.CURSOR_PREFIX)) {
+            terminal.err()
+                    .println(
+                            "walnut: this cursor marked the dead letters that have been used; the next 'group redeliver'"
+                                    + " or 'group replay' repeats all of them");
         }
     }
 }

@@ -113,6 +113,7 @@ final class GroupRedeliverCommand extends LetterCommand {
                         "the group may have processed that record since, because it has been moved back, created anew, undeleted or restored, or the cluster upgraded",
                         "if it has not, add --force to deliver such records; if it has, add --skip to pass over their letters for good");
             }
+            requireNotRestored(stored);
             if (count == STEP_RECORDS) {
                 flush(stored.offset());
             }

@@ -139,6 +139,7 @@ final class GroupReplayCommand extends LetterCommand {
             Original original = original(letter, stored);
             requireNoRepeatInHistory(original);
             requireValidDueTime(original.record);
+            requireNotRestored(stored);
             if (pending.size() == STEP_RECORDS || pendingBytes + original.sizeBytes() > STEP_BYTES) {
                 flush(stored.offset());
             }

@@ -34,6 +34,9 @@ import picocli.CommandLine.Parameters;
 abstract class LetterCommand extends ClientCommand {
     static final String CURSOR_PREFIX = "replay/";
     static final int STEP_RECORDS = 100;
+    private static final String RESTORED =
+            "its log was restored from a backup, and it may have been used after that backup was made";
+
     private static final int MAX_REASON_LENGTH = 1_000;
 
     @Parameters(index = "0", paramLabel = "GROUP", description = "Name of the group.")
@@ -176,12 +179,29 @@ abstract class LetterCommand extends ClientCommand {
             }
             if (!letter.group().equals(group)) {
                 otherGroup = shortened(letter.group());
-            } else if (stored.offset() < restoredEnd && !isForced()) {
-                throw new BadLetterException(
-                        "it was restored from a backup, and may have been used after that backup was made",
-                        "if it was not, add --force to use such letters; if it was, add --skip to pass over them for good");
-            } else {
+                return;
+            }
+            try {
                 add(letter, stored);
+            } catch (BadInputException | BadLetterException e) {
+                // One --force turns off several checks, so the operator must know of each.
+                if (!skip && mayHaveBeenUsed(stored) && !RESTORED.equals(e.getMessage())) {
+                    warn("the letter at offset " + stored.offset() + " has a second problem: " + RESTORED);
+                }
+                throw e;
+            }
+        }
+
+        private boolean mayHaveBeenUsed(StoredRecord stored) {
+            return stored.offset() < restoredEnd && !isForced();
+        }
+
+        /** Must be the last check of a letter, so that its advice hides no other reason. */
+        final void requireNotRestored(StoredRecord stored) throws BadLetterException {
+            if (mayHaveBeenUsed(stored)) {
+                throw new BadLetterException(
+                        RESTORED,
+                        "if it was not, add --force to use such letters; if it was, add --skip to pass over them for good");
             }
         }
 

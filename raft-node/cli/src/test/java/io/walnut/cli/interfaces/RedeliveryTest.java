@@ -289,8 +289,12 @@ class RedeliveryTest {
         ports.cli("", "backup restore-log " + backups + " restored.dead --as restored.dead");
 
         for (String command : List.of(redeliver("restored"), "group replay restored restored.dead")) {
-            assertThat(ports.run("", command).err()).contains("it was restored from a backup");
+            assertThat(ports.run("", command).err()).contains("its log was restored from a backup");
         }
+        walnut.commitCursor("restored", "other", 0);
+        assertThat(ports.run("", "group replay restored restored.dead").err())
+                .as("each reason that --force would override")
+                .contains("group 'other' also reads", "its log was restored from a backup");
         assertThat(group("restored").lag()).isZero();
         assertThat(ports.cli(redeliver("restored") + " --force --dry-run")
                         .path("to_redeliver")
@@ -303,6 +307,9 @@ class RedeliveryTest {
         failAll("restored");
         assertThat(ports.cli(redeliver("restored")).path("redelivered").asInt()).isOne();
         assertThat(ports.run("", "group rm replay/restored").err()).contains("repeats all of them");
+        walnut.commitCursor("restored.dead", "replay/restored", 0);
+        assertThat(ports.run("", "cursor rm restored.dead replay/restored").err())
+                .contains("repeats all of them");
     }
 
     @Test
