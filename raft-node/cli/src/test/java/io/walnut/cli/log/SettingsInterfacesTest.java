@@ -9,6 +9,7 @@ import io.walnut.client.LogSettings;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.machine.LogExport;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -95,6 +96,10 @@ class SettingsInterfacesTest {
         assertThat(state.apply(2, create.duplicate())).isInstanceOf(Result.Rejected.class);
         Result _ = state.apply(3, new Command.Upgrade(setting.stateVersion()).encode());
         assertThat(state.apply(4, create.duplicate())).isInstanceOf(Result.Done.class);
+
+        assertThatThrownBy(() ->
+                        new LogExport(state).stateOf(1, setting.stateVersion() - 1, false, Map.of(), name -> name))
+                .hasMessageContaining("has the setting " + setting.key());
 
         var image = new ByteArrayOutputStream();
         state.save(image);

@@ -61,6 +61,14 @@ public record LogExport(LogStateMachine state) {
                     + "' has records that wait to be delivered again, which the state of this cluster cannot store;"
                     + " run 'walnut upgrade finalize' first");
         }
+        for (var settings : List.of(copy.policy().values(copy.settings()), topic.settings())) {
+            settings.forEach((setting, value) -> {
+                if (value != 0 && setting.stateVersion() > targetVersion) {
+                    throw new IllegalArgumentException("log '" + copy.name() + "' has the setting " + setting.key()
+                            + ", which the state of this cluster cannot store; run 'walnut upgrade finalize' first");
+                }
+            });
+        }
         copy.limitTo(targetVersion);
         return Image.encode(copy);
     }
