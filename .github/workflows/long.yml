@@ -26,7 +26,8 @@ jobs:
         env:
           BEFORE: ${{ github.event.before }}
         run: |
-          if [ -n "$BEFORE" ]; then .ci/long --changed "$BEFORE"; else .ci/long --list; fi >"$RUNNER_TEMP/slices"
+          # All slices on a schedule, and if a forced push has removed the previous commit.
+          { .ci/long --changed "$BEFORE" || .ci/long --list; } >"$RUNNER_TEMP/slices"
           echo "slices=$(jq -Rnc '[inputs]' <"$RUNNER_TEMP/slices")" >>"$GITHUB_OUTPUT"
 
   slice:
