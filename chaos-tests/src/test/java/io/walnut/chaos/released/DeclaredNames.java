@@ -39,6 +39,9 @@ final class DeclaredNames {
             if (!option.inherited()) {
                 String value = option.arity().min() > 0 ? "=" : "";
                 List.of(option.names()).forEach(each -> names.add("options of " + name, each + value));
+                if (option.negatable()) {
+                    names.add("options of " + name, option.longestName().replaceFirst("--", "--no-"));
+                }
             }
         }
         command.getSubcommands().forEach((word, below) -> {
