@@ -155,6 +155,7 @@
                   <target>
                     <replaceregexp file="${distribution}/deploy/helm/walnut/Chart.yaml" byline="true" encoding="UTF-8"
                         match="^(version|appVersion): .*" replace="\1: ${project.version}"/>
+                    <chmod file="${distribution}/deploy/helm/walnut/Chart.yaml" perm="644"/>
                   </target>
                 </configuration>
               </execution>

@@ -17,6 +17,8 @@
     <dependencySet>
       <outputDirectory>lib</outputDirectory>
       <scope>runtime</scope>
+      <!-- ModiTect leaves a jar that only its owner can read. -->
+      <fileMode>0644</fileMode>
     </dependencySet>
   </dependencySets>
 </assembly>

@@ -50,6 +50,8 @@
       <outputDirectory>lib</outputDirectory>
       <useProjectArtifact>false</useProjectArtifact>
       <scope>runtime</scope>
+      <!-- ModiTect leaves a jar that only its owner can read. -->
+      <fileMode>0644</fileMode>
     </dependencySet>
   </dependencySets>
 </component>

@@ -100,6 +100,14 @@ class ArchiveTest {
 
     /** Ratis needs Dropwizard's library, and Kafka needs Yammer's. Only the versions tell their files apart. */
     @Test
+    void anotherUserCanReadTheJarsAndTheChart() throws Exception {
+        assertThat(run(JAVA_25, "tar", "tvzf", ARCHIVE).lines())
+                .filteredOn(line -> line.matches(".*/(lib/.*\\.jar|Chart.yaml)"))
+                .isNotEmpty()
+                .allMatch(line -> line.startsWith("-rw-r--r--"));
+    }
+
+    @Test
     void bothLibrariesNamedMetricsCoreAreIncluded() throws Exception {
         assertThat(filesIn(home.resolve("lib")))
                 .filteredOn(name -> name.startsWith("metrics-core-"))
