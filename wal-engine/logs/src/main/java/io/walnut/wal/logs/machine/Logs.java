@@ -32,6 +32,7 @@ public final class Logs implements LogSeries.Logs {
     private final Catalog catalog;
     private final IndexState index;
     private final KeyState keyState;
+    private final ReturnedLogs returned;
     private final ArchiveIndex archive;
     private final DeletedLogs deletedLogs;
 
@@ -42,12 +43,14 @@ public final class Logs implements LogSeries.Logs {
             Catalog catalog,
             IndexState index,
             KeyState keyState,
+            ReturnedLogs returned,
             ArchiveIndex archive,
             DeletedLogs deletedLogs) {
         this.clock = clock;
         this.catalog = catalog;
         this.index = index;
         this.keyState = keyState;
+        this.returned = returned;
         this.archive = archive;
         this.deletedLogs = deletedLogs;
     }
@@ -149,7 +152,8 @@ public final class Logs implements LogSeries.Logs {
     /** Returns the offset below which the records of a log may have come from a backup; 0 if none has. */
     public long restoredEndOffset(long logId) {
         LogState log = catalog.byId.get(logId);
-        return log == null || log.keyScopes().isEmpty() ? 0 : log.returnOffset(); // only a restore adds a scope
+        // Only a restore adds a scope.
+        return log == null || log.keyScopes().isEmpty() ? 0 : returned.restoredEnd(log);
     }
 
     /** Returns the boundaries of a partition; none if the log does not exist. */

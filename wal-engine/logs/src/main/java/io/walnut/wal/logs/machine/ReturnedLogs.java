@@ -24,7 +24,7 @@ final class ReturnedLogs {
     private final TransactionTable transactionTable;
 
     /** The stored time at which the state left version 5. Equal on all members. */
-    private long switchMs = NEVER;
+    private volatile long switchMs = NEVER;
 
     // These two differ between members, so no command may use them.
 
@@ -76,6 +76,13 @@ final class ReturnedLogs {
     /** Version 5 did not store renames, so a producer that last appended then may have done so under another name. */
     boolean precedesSwitch(ProducerState producer) {
         return producer.nextSequence > 0 && producer.lastAppendMs() <= switchMs;
+    }
+
+    /** Returns the offset below which a restored log may have records from its backup. Version 5 has not stored where they end. */
+    long restoredEnd(LogState log) {
+        return applied.version() < StateVersion.RETURNED_LOGS || log.createdMs() <= switchMs
+                ? log.info().endOffset()
+                : log.returnOffset();
     }
 
     /** Called when a log is deleted for good. */

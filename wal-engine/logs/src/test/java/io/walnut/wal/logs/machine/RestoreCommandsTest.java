@@ -28,6 +28,8 @@ import java.util.Random;
 import java.util.TreeMap;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** The state of a restored log comes from a client, so no content of it may prevent a member from applying commands or loading its image. */
 class RestoreCommandsTest {
@@ -45,9 +47,13 @@ class RestoreCommandsTest {
 
     /** Returns a state with a topic that has a queue with locked jobs, and with a copy of its records. */
     private static LogStateMachine beforeTheLastStep() throws Exception {
+        return beforeTheLastStep(StateVersion.latest());
+    }
+
+    private static LogStateMachine beforeTheLastStep(int version) throws Exception {
         var state = new LogStateMachine();
         for (Command command : List.of(
-                new Command.Upgrade(StateVersion.latest()),
+                new Command.Upgrade(version),
                 new Command.CreateSeries(5, "t", 2, Map.of(Setting.COMPACT_BY_KEY, 1L), ""),
                 new Command.Append(6, List.of(batch(1), new AppendItem(2, 7, 0, 0, 4, 0, ByteBuffer.allocate(1)))),
                 new Command.ConfigureTopicQueue(7, SOURCE, "q", new QueueSettings(30, 4, 5, 0, ""), List.of()),
@@ -85,6 +91,19 @@ class RestoreCommandsTest {
         LogStateMachine state = beforeTheLastStep();
         finish(state, bytes -> bytes);
         assertThat(state.backlogs().rereads(4, "reader")).containsExactly(new Reread(0, 9));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"5, 8", "6, 4"})
+    void allRecordsCountAsRestoredIfTheStateHasNotStoredWhereTheyEnd(int version, long end) throws Exception {
+        LogStateMachine state = beforeTheLastStep(version);
+        finish(state, bytes -> bytes);
+        apply(state, new Command.Append(10, List.of(new AppendItem(3, 0, 0, 0, 4, 0, ByteBuffer.allocate(1)))));
+        assertThat(state.logs().restoredEndOffset(3)).isEqualTo(end);
+
+        apply(state, new Command.Upgrade(StateVersion.latest()));
+        assertThat(state.logs().restoredEndOffset(3)).isEqualTo(end);
+        assertThat(state.logs().restoredEndOffset(1)).isZero();
     }
 
     @Test
