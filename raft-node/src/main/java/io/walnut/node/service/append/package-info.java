@@ -1,4 +1,4 @@
-/** Checks batches and their keys, and appends them. */
+/** Routes batches to partitions, and appends them. */
 @NullMarked
 package io.walnut.node.service.append;
 

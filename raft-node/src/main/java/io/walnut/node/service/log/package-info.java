@@ -1,4 +1,4 @@
-/** Finds logs by name, and creates, alters, trims and deletes them. */
+/** Finds, creates, describes and undeletes logs. */
 @NullMarked
 package io.walnut.node.service.log;
 

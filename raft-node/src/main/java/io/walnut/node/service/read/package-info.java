@@ -1,4 +1,4 @@
-/** Reads and follows logs and topics, and gets keys. */
+/** Reads and follows logs and topics. */
 @NullMarked
 package io.walnut.node.service.read;
 

@@ -1,4 +1,4 @@
-/** Describes and changes topics, and routes records and keys to their partitions. */
+/** Creates, grows and describes topics. */
 @NullMarked
 package io.walnut.node.service.topic;
 

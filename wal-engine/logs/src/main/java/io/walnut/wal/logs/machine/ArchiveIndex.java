@@ -46,7 +46,7 @@ public final class ArchiveIndex {
     private final Schedules schedules;
     private final IndexState index;
 
-    ArchiveIndex(Applied applied, StateClock clock, Catalog catalog, Schedules schedules, IndexState index) {
+    ArchiveIndex(AppliedPosition applied, StateClock clock, Catalog catalog, Schedules schedules, IndexState index) {
         this.clock = clock;
         this.catalog = catalog;
         this.schedules = schedules;

@@ -34,7 +34,7 @@ final class ArchivePages {
         }
     }
 
-    private final Applied applied;
+    private final AppliedPosition applied;
     private final StateClock clock;
     private final Catalog catalog;
     private final IndexState index;
@@ -49,7 +49,7 @@ final class ArchivePages {
     /** The id of the internal log, or 0. */
     volatile long logId;
 
-    ArchivePages(Applied applied, StateClock clock, Catalog catalog, IndexState index, PackTable packs) {
+    ArchivePages(AppliedPosition applied, StateClock clock, Catalog catalog, IndexState index, PackTable packs) {
         this.applied = applied;
         this.clock = clock;
         this.catalog = catalog;

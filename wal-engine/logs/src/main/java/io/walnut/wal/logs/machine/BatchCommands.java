@@ -38,7 +38,7 @@ final class BatchCommands {
 
     private final int mostUnpacked = Threshold.UNPACKED_LOGS.or(MOST_UNPACKED);
 
-    private final Applied applied;
+    private final AppliedPosition applied;
     private final LogsById byId;
     private final IndexState index;
     private final TransactionTable transactionTable;
@@ -49,7 +49,7 @@ final class BatchCommands {
     private final TopicCursors topicCursors;
 
     BatchCommands(
-            Applied applied,
+            AppliedPosition applied,
             LogsById byId,
             IndexState index,
             TransactionTable transactionTable,

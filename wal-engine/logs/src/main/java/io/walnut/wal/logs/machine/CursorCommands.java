@@ -22,7 +22,7 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /** Moves and leases the cursors of logs. Used by the applying thread. */
-record CursorCommands(Applied applied, StateClock clock, LogsById byId) {
+record CursorCommands(AppliedPosition applied, StateClock clock, LogsById byId) {
     /** Notes a {@link Reread} if a cursor that was {@code before}, or did not exist, has begun anew at an offset. */
     void moved(LogState log, String cursor, @Nullable CursorState before, long offset) {
         if (offset != Command.NO_CURSOR && (before == null || offset < before.offset())) {

@@ -13,7 +13,7 @@ import java.util.Optional;
 
 /** Deletes logs, for good or so that it can be undone. Used by the applying thread. */
 record DeleteCommands(
-        Applied applied,
+        AppliedPosition applied,
         StateClock clock,
         Listeners listeners,
         Catalog catalog,

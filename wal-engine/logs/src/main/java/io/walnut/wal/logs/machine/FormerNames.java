@@ -19,12 +19,12 @@ final class FormerNames {
     static final int MAX_NAMES = 10_000;
     static final int SHARED_SLOTS = 1_024;
 
-    private final Applied applied;
+    private final AppliedPosition applied;
 
     /** The highest end offset, by the hash of a name or the number of a shared slot. */
     private final SortedMap<Long, Long> ends = new TreeMap<>();
 
-    FormerNames(Applied applied) {
+    FormerNames(AppliedPosition applied) {
         this.applied = applied;
     }
 

@@ -10,7 +10,7 @@ import java.util.Map;
 import java.util.function.UnaryOperator;
 
 /** Keeps the {@link KeyMetadata} of each log in step with the commands. Used by the applying thread. */
-record KeyMetadataUpdates(Applied applied, LogsById byId, TopicTable topicTable) {
+record KeyMetadataUpdates(AppliedPosition applied, LogsById byId, TopicTable topicTable) {
     /** @param homeSize see {@code KeyChecks} */
     void appended(LogState log, int homeSize, Result.Appended batch) {
         if (!tracks(log)) {

@@ -20,11 +20,11 @@ final class KeyState {
     final IdempotencyKeys idempotency;
     final KeyMetadataUpdates metadata;
     final FormerNames formerNames;
-    private final Applied applied;
+    private final AppliedPosition applied;
     private final Catalog catalog;
     private final TopicTable topicTable;
 
-    KeyState(Applied applied, StateClock clock, Catalog catalog, TopicTable topicTable) {
+    KeyState(AppliedPosition applied, StateClock clock, Catalog catalog, TopicTable topicTable) {
         this.applied = applied;
         this.catalog = catalog;
         this.topicTable = topicTable;

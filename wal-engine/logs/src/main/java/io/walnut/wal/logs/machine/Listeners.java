@@ -8,9 +8,9 @@ import java.util.concurrent.CopyOnWriteArrayList;
 /** Passes changes on to the listeners of the state. */
 final class Listeners {
     final List<LogStateMachine.Listener> all = new CopyOnWriteArrayList<>();
-    private final Applied applied;
+    private final AppliedPosition applied;
 
-    Listeners(Applied applied) {
+    Listeners(AppliedPosition applied) {
         this.applied = applied;
     }
 

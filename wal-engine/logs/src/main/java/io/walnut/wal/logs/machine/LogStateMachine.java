@@ -70,7 +70,7 @@ public final class LogStateMachine {
     private static final Logger LOG = LoggerFactory.getLogger(LogStateMachine.class);
 
     // A part uses only parts above it, and gets only those that it needs.
-    final Applied applied = new Applied();
+    final AppliedPosition applied = new AppliedPosition();
     final StateClock clock = new StateClock();
     final Listeners listeners = new Listeners(applied);
     final Images images = new Images();

@@ -164,8 +164,7 @@ public final class Logs implements LogSeries.Logs {
 
     /** Returns the policy of a log; none if the log does not exist. */
     public LogPolicy policy(long logId) {
-        LogState log = catalog.byId.get(logId);
-        return log == null ? LogPolicy.NONE : log.policy();
+        return catalog.policy(logId);
     }
 
     /** Returns the retention settings of a log; no limits if the log does not exist. */

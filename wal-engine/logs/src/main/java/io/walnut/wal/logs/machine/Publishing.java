@@ -16,7 +16,7 @@ import java.util.Optional;
 
 /** Gives a name to logs that have records already: those that were deleted, and those of a restore. Used by the applying thread. */
 record Publishing(
-        Applied applied,
+        AppliedPosition applied,
         Catalog catalog,
         TopicTable topicTable,
         KeyState keyState,

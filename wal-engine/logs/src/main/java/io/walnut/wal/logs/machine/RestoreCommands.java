@@ -18,7 +18,7 @@ import java.util.stream.Stream;
 
 /** Applies the commands that fill logs from a backup, and then publish them. Used by the applying thread. See ADR 51. */
 record RestoreCommands(
-        Applied applied,
+        AppliedPosition applied,
         StateClock clock,
         Catalog catalog,
         IndexState index,

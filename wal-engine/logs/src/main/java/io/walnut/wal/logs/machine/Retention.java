@@ -17,13 +17,13 @@ import java.util.List;
 
 /** Finds the logs whose settings require a trim or a seal. Changes nothing; the caller submits the commands. May read index files. */
 public final class Retention {
-    private final Applied applied;
+    private final AppliedPosition applied;
     private final StateClock clock;
     private final LogsById byId;
     private final Schedules schedules;
     private final IndexState index;
 
-    Retention(Applied applied, StateClock clock, LogsById byId, Schedules schedules, IndexState index) {
+    Retention(AppliedPosition applied, StateClock clock, LogsById byId, Schedules schedules, IndexState index) {
         this.applied = applied;
         this.clock = clock;
         this.byId = byId;

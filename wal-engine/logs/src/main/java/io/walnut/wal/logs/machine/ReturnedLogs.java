@@ -19,7 +19,7 @@ import java.util.concurrent.ConcurrentHashMap;
 final class ReturnedLogs {
     private static final long NEVER = -1;
 
-    private final Applied applied;
+    private final AppliedPosition applied;
     private final StateClock clock;
     private final TransactionTable transactionTable;
 
@@ -34,7 +34,7 @@ final class ReturnedLogs {
     /** The end offsets with which logs have returned in version 5 since then, by their ids. */
     private final Map<Long, Long> unrecordedEnds = new ConcurrentHashMap<>();
 
-    ReturnedLogs(Applied applied, StateClock clock, TransactionTable transactionTable) {
+    ReturnedLogs(AppliedPosition applied, StateClock clock, TransactionTable transactionTable) {
         this.applied = applied;
         this.clock = clock;
         this.transactionTable = transactionTable;

@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  * StateVersion#STORED_TOPICS}. Used by the applying thread.
  */
 record TopicCommands(
-        Applied applied,
+        AppliedPosition applied,
         StateClock clock,
         Catalog catalog,
         TopicTable topicTable,

@@ -19,11 +19,11 @@ import org.jspecify.annotations.Nullable;
  * is also a log {@code NAME}. Before {@link StateVersion#STORED_TOPICS}, the answers come from {@link TopicGuess}. Does no I/O. Thread-safe.
  */
 public final class TopicTable {
-    private final Applied applied;
+    private final AppliedPosition applied;
     private final Catalog catalog;
     final TopicGuess guess;
 
-    TopicTable(Applied applied, Catalog catalog) {
+    TopicTable(AppliedPosition applied, Catalog catalog) {
         this.applied = applied;
         this.catalog = catalog;
         this.guess = new TopicGuess(catalog);

@@ -49,7 +49,7 @@ final class TransactionTable {
 
     private static final Result DONE = Result.applied();
 
-    private final Applied applied;
+    private final AppliedPosition applied;
     private final StateClock clock;
     private final Catalog catalog;
     private final IndexState index;
@@ -57,7 +57,7 @@ final class TransactionTable {
     private final Map<Long, TransactionInfo> byProducer = new ConcurrentHashMap<>();
     private final AtomicLong heapBytes = new AtomicLong();
 
-    TransactionTable(Applied applied, StateClock clock, Catalog catalog, IndexState index) {
+    TransactionTable(AppliedPosition applied, StateClock clock, Catalog catalog, IndexState index) {
         this.applied = applied;
         this.clock = clock;
         this.catalog = catalog;

@@ -16,7 +16,7 @@ import io.walnut.wal.logs.state.PendingMarks;
 
 /** Removes records from a log that stays: by a trim, by retention or by a compaction. Used by the applying thread. */
 record TrimCommands(
-        Applied applied,
+        AppliedPosition applied,
         StateClock clock,
         LogsById byId,
         IndexState index,

@@ -1,7 +1,7 @@
 package io.walnut.wal.logs.machine;
 
 /** How far the commands have been applied, and the version of the state that they have led to. Any thread may read. */
-final class Applied {
+final class AppliedPosition {
     private volatile long nextLsn;
     private volatile long begunLsn = -1;
     private volatile int version = 1;
