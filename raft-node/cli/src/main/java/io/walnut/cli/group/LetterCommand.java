@@ -201,7 +201,7 @@ abstract class LetterCommand extends ClientCommand {
             if (mayHaveBeenUsed(stored)) {
                 throw new BadLetterException(
                         RESTORED,
-                        "if it was not, add --force to use such letters; if it was, add --skip to pass over them for good");
+                        "if it was not, and nobody will use the letters of the original log, add --force to use such letters; otherwise add --skip to pass over them for good");
             }
         }
 
