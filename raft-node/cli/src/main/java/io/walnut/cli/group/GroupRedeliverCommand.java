@@ -65,11 +65,6 @@ final class GroupRedeliverCommand extends LetterCommand {
     }
 
     @Override
-    boolean isForced() {
-        return force;
-    }
-
-    @Override
     String advice() {
         return "add --skip to pass over such letters for good";
     }
@@ -113,7 +108,6 @@ final class GroupRedeliverCommand extends LetterCommand {
                         "the group may have processed that record since, because it has been moved back, created anew, undeleted or restored, or the cluster upgraded",
                         "if it has not, add --force to deliver such records; if it has, add --skip to pass over their letters for good");
             }
-            requireNotRestored(stored);
             if (count == STEP_RECORDS) {
                 flush(stored.offset());
             }

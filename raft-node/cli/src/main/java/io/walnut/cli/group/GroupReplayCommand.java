@@ -43,7 +43,7 @@ final class GroupReplayCommand extends LetterCommand {
     @Option(
             names = "--force",
             description =
-                    "Replay even restored letters, or into a log that is compacted or has other consumers. Includes --skip, except for"
+                    "Replay even into a log that is compacted or has other consumers. Includes --skip, except for"
                             + " the letters that --log would allow, that would change a history, or that have a malformed due time.")
     boolean force;
 
@@ -86,11 +86,6 @@ final class GroupReplayCommand extends LetterCommand {
         if (unchecked > 0) {
             warn("letters that could not be compared with their records, which are gone or not readable: " + unchecked);
         }
-    }
-
-    @Override
-    boolean isForced() {
-        return force;
     }
 
     @Override
@@ -139,7 +134,6 @@ final class GroupReplayCommand extends LetterCommand {
             Original original = original(letter, stored);
             requireNoRepeatInHistory(original);
             requireValidDueTime(original.record);
-            requireNotRestored(stored);
             if (pending.size() == STEP_RECORDS || pendingBytes + original.sizeBytes() > STEP_BYTES) {
                 flush(stored.offset());
             }

@@ -34,8 +34,6 @@ import picocli.CommandLine.Parameters;
 abstract class LetterCommand extends ClientCommand {
     static final String CURSOR_PREFIX = "replay/";
     static final int STEP_RECORDS = 100;
-    private static final String RESTORED =
-            "its log was restored from a backup, and it may have been used after that backup was made";
 
     private static final int MAX_REASON_LENGTH = 1_000;
 
@@ -55,6 +53,11 @@ abstract class LetterCommand extends ClientCommand {
             names = "--skip",
             description = "Report and skip the letters that are refused, instead of stopping at the first one.")
     boolean skip;
+
+    @Option(
+            names = "--restored",
+            description = "Use letters that may have been used before their log was restored from a backup.")
+    boolean restored;
 
     @Option(names = "--dry-run", description = "Count the letters for each log, and change nothing.")
     boolean dryRun;
@@ -126,9 +129,6 @@ abstract class LetterCommand extends ClientCommand {
     /** Returns what to do about a refused letter that has no remedy of its own, or null if the command is to skip it. */
     abstract @Nullable String advice();
 
-    /** Returns whether to use a letter that may have taken effect before. */
-    abstract boolean isForced();
-
     /** The work on one dead-letter log, or on one partition. */
     abstract class Pass {
         final Walnut walnut;
@@ -179,29 +179,12 @@ abstract class LetterCommand extends ClientCommand {
             }
             if (!letter.group().equals(group)) {
                 otherGroup = shortened(letter.group());
-                return;
-            }
-            try {
-                add(letter, stored);
-            } catch (BadInputException | BadLetterException e) {
-                // One --force turns off several checks, so the operator must know of each.
-                if (!skip && mayHaveBeenUsed(stored) && !RESTORED.equals(e.getMessage())) {
-                    warn("the letter at offset " + stored.offset() + " has a second problem: " + RESTORED);
-                }
-                throw e;
-            }
-        }
-
-        private boolean mayHaveBeenUsed(StoredRecord stored) {
-            return stored.offset() < restoredEnd && !isForced();
-        }
-
-        /** Must be the last check of a letter, so that its advice hides no other reason. */
-        final void requireNotRestored(StoredRecord stored) throws BadLetterException {
-            if (mayHaveBeenUsed(stored)) {
+            } else if (stored.offset() < restoredEnd && !restored) {
                 throw new BadLetterException(
-                        RESTORED,
-                        "if it was not, and nobody will use the letters of the original log, add --force to use such letters; otherwise add --skip to pass over them for good");
+                        "its log was restored from a backup, and it may have been used after that backup was made",
+                        "if it was not, and nobody will use the letters of the original log, add --restored to use such letters; otherwise add --skip to pass over them for good");
+            } else {
+                add(letter, stored);
             }
         }
 

@@ -292,11 +292,13 @@ class RedeliveryTest {
             assertThat(ports.run("", command).err()).contains("its log was restored from a backup");
         }
         walnut.commitCursor("restored", "other", 0);
-        assertThat(ports.run("", "group replay restored restored.dead").err())
-                .as("each reason that --force would override")
-                .contains("group 'other' also reads", "its log was restored from a backup");
+        String replay = "group replay restored restored.dead";
+        assertThat(ports.run("", replay + " --force").err()).contains("its log was restored from a backup");
+        assertThat(ports.run("", replay + " --restored").err()).contains("group 'other' also reads");
+        assertThat(ports.cli(replay + " --skip --dry-run").path("skipped").asInt())
+                .isOne();
         assertThat(group("restored").lag()).isZero();
-        assertThat(ports.cli(redeliver("restored") + " --force --dry-run")
+        assertThat(ports.cli(redeliver("restored") + " --restored --dry-run")
                         .path("to_redeliver")
                         .asInt())
                 .isOne();
