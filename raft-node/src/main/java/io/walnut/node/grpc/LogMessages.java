@@ -103,9 +103,13 @@ final class LogMessages {
                 .setBytes(log.details().bytes())
                 .setWriterEpoch(log.details().writerEpoch())
                 .setCompactedRecords(log.compactedRecords())
-                .setRestoredEndOffset(log.restoredEndOffset())
+                .setRestoredEndOffset(log.restored().endOffset())
                 .setArchivedEndOffset(log.archived().endOffset())
                 .setArchivedBytes(log.archived().bytes());
+        log.restored()
+                .originals()
+                .forEach(original ->
+                        answer.addOriginalsBuilder().setName(original.name()).setDeletionId(original.deletionId()));
         if (!log.webHook().equals(WebHook.NONE)) {
             answer.setWebHook(protocol(log.webHook()));
         }

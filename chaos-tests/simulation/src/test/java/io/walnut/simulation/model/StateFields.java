@@ -65,6 +65,7 @@ public final class StateFields {
             "LogState.id",
             "LogState.createdMs",
             "Extras.keyScopes",
+            "Extras.origin",
             "Extras.returnOffset",
             "Extras.originalName",
             "KeyMetadata.generation",

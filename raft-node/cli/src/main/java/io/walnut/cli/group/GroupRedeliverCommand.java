@@ -35,6 +35,7 @@ final class GroupRedeliverCommand extends LetterCommand {
     boolean force;
 
     private final Map<String, List<ConsumerGroups.Reread>> rereads = new HashMap<>();
+    private boolean needsWorkers;
 
     GroupRedeliverCommand(Terminal terminal) {
         super(terminal, "redeliver");
@@ -55,11 +56,10 @@ final class GroupRedeliverCommand extends LetterCommand {
         }
         passesOtherGroups = found.deadLetterLogs().contains(letters);
         var origins = new LetterOrigins(walnut, group, letters, named);
-        boolean isQueue = found.kind() == ConsumerGroups.Kind.QUEUE;
-        long requested = run(letterLogs(walnut).stream()
-                .map(log -> new Redelivery(walnut, origins, log, isQueue))
+        run(letterLogs(walnut).stream()
+                .map(log -> new Redelivery(walnut, origins, log))
                 .toList());
-        if (requested > 0 && !dryRun && !isQueue && found.aliveMembers() == 0) {
+        if (needsWorkers && !dryRun && found.aliveMembers() == 0) {
             warn("no worker of this group is running; they get the records when they start");
         }
     }
@@ -71,21 +71,19 @@ final class GroupRedeliverCommand extends LetterCommand {
 
     private final class Redelivery extends Pass {
         private final LetterOrigins origins;
-        private final boolean isQueue;
         private final Map<LogInfo, List<Long>> offsets = new HashMap<>();
         private int count;
 
-        Redelivery(Walnut walnut, LetterOrigins origins, LogDetails log, boolean isQueue) {
+        Redelivery(Walnut walnut, LetterOrigins origins, LogDetails log) {
             super(walnut, log);
             this.origins = origins;
-            this.isQueue = isQueue;
         }
 
         @Override
         void add(DeadLetter letter, StoredRecord stored) throws IOException, BadLetterException {
             origins.requireNamed(letter);
             LogDetails origin = origins.log(letter);
-            if (origin.settings().compactByKey() && !isQueue) {
+            if (origin.settings().compactByKey() && !origins.isQueue(origin)) {
                 throw new BadLetterException(
                         "log '" + letter.log()
                                 + "' is compacted by key, so the workers would get an old value after the newer ones",
@@ -113,6 +111,7 @@ final class GroupRedeliverCommand extends LetterCommand {
             }
             offsets.computeIfAbsent(origin.log(), _ -> new ArrayList<>()).add(letter.offset());
             count++;
+            needsWorkers |= !origins.isQueue(origin);
         }
 
         @Override

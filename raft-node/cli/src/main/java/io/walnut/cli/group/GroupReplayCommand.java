@@ -80,7 +80,7 @@ final class GroupReplayCommand extends LetterCommand {
             throw new BadInputException("--to names the dead-letter log itself; expected another log");
         }
         var origins = new LetterOrigins(walnut, group, letters, named);
-        long _ = run(logs.stream()
+        run(logs.stream()
                 .map(log -> new LogReplay(walnut, origins, log, target))
                 .toList());
         if (unchecked > 0) {

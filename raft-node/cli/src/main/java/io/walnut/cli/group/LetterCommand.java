@@ -4,7 +4,6 @@ import com.google.common.base.Ascii;
 import com.google.common.base.Joiner;
 import io.walnut.cli.group.LetterOrigins.BadLetterException;
 import io.walnut.cli.log.Partitions;
-import io.walnut.cli.log.RawDetails;
 import io.walnut.cli.options.ClientCommand;
 import io.walnut.cli.output.BadInputException;
 import io.walnut.cli.output.Output;
@@ -82,8 +81,8 @@ abstract class LetterCommand extends ClientCommand {
         return Partitions.orLog(walnut, letters).stream().map(walnut::details).toList();
     }
 
-    /** Runs the passes, prints what they have done, and returns the number of letters that they have used. */
-    final long run(List<? extends Pass> passes) throws IOException {
+    /** Runs the passes, and prints what they have done. */
+    final void run(List<? extends Pass> passes) throws IOException {
         try {
             for (Pass pass : passes) {
                 pass.run();
@@ -119,7 +118,6 @@ abstract class LetterCommand extends ClientCommand {
                         ? Joiner.on(", ").withKeyValueSeparator("=").join(targets)
                         : targets);
         client.output.print(terminal, fields);
-        return done;
     }
 
     final void warn(String text) {
@@ -134,14 +132,14 @@ abstract class LetterCommand extends ClientCommand {
         final Walnut walnut;
         final String name;
         private final LogDetails log;
-        private final long restoredEnd;
+        private final RestoredLetters fromBackup;
         private long position;
 
         Pass(Walnut walnut, LogDetails log) {
             this.walnut = walnut;
             this.log = log;
             this.name = log.log().name();
-            this.restoredEnd = RawDetails.of(walnut, name).getRestoredEndOffset();
+            this.fromBackup = new RestoredLetters(walnut, name, restored);
             this.position = log.cursors().getOrDefault(CURSOR_PREFIX + group, 0L);
         }
 
@@ -179,11 +177,8 @@ abstract class LetterCommand extends ClientCommand {
             }
             if (!letter.group().equals(group)) {
                 otherGroup = shortened(letter.group());
-            } else if (stored.offset() < restoredEnd && !restored) {
-                throw new BadLetterException(
-                        "its log was restored from a backup, and it may have been used after that backup was made",
-                        "if it was not, and nobody will use the letters of the original log, add --restored to use such letters; otherwise add --skip to pass over them for good");
             } else {
+                fromBackup.requireUsable(stored);
                 add(letter, stored);
             }
         }

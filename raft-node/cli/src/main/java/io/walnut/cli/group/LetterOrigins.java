@@ -35,6 +35,7 @@ final class LetterOrigins {
     private final Set<String> named = new HashSet<>();
     private final boolean unrestricted;
     private final Map<String, LogDetails> confirmed = new HashMap<>();
+    private final Set<String> queues = new HashSet<>();
 
     /** Says why one letter cannot be used. The message may quote the letter. */
     static final class BadLetterException extends Exception {
@@ -103,6 +104,11 @@ final class LetterOrigins {
         return log;
     }
 
+    /** Returns whether the group is a queue in a log that {@link #log} has returned. It may consist of workers in other logs. */
+    boolean isQueue(LogDetails log) {
+        return queues.contains(log.log().name());
+    }
+
     private LogDetails confirm(String name) throws BadLetterException {
         LogDetails log;
         try {
@@ -123,6 +129,7 @@ final class LetterOrigins {
     private boolean maySendLettersHere(String logOrTopic) {
         try {
             String expected = walnut.queue(logOrTopic, group).describe().deadLetterLog();
+            queues.add(logOrTopic);
             return letters.equals(expected)
                     || letters.replaceFirst("/[0-9]+$", "").equals(expected);
         } catch (WalnutException.QueueNotFound | WalnutException.LogNotFound e) {

@@ -287,6 +287,9 @@ class RedeliveryTest {
         }
         walnut.delete("restored.dead");
         ports.cli("", "backup restore-log " + backups + " restored.dead --as restored.dead");
+        assertThat(ports.run("", redeliver("restored") + " --restored").err())
+                .contains("is a copy of the deleted log 'restored.dead'", "walnut log purge");
+        ports.cli("", "log purge restored.dead");
 
         for (String command : List.of(redeliver("restored"), "group replay restored restored.dead")) {
             assertThat(ports.run("", command).err()).contains("its log was restored from a backup");
@@ -307,11 +310,29 @@ class RedeliveryTest {
 
         walnut.append("restored", record("new poison"));
         failAll("restored");
+        walnut.delete("restored.dead");
+        ports.cli("", "log undelete restored.dead");
         assertThat(ports.cli(redeliver("restored")).path("redelivered").asInt()).isOne();
         assertThat(ports.run("", "group rm replay/restored").err()).contains("repeats all of them");
         walnut.commitCursor("restored.dead", "replay/restored", 0);
         assertThat(ports.run("", "cursor rm restored.dead replay/restored").err())
                 .contains("repeats all of them");
+    }
+
+    @Test
+    void aCopyOfALetterIsRefusedWhileTheOriginalLogHasIt(@TempDir Path backups) throws Exception {
+        create("copied", LogSettings.KEEP_ALL, "trimmed", "kept");
+        failAll("copied");
+        ports.cli("", "backup create " + backups);
+        walnut.trim("copied.dead", 1);
+        ports.cli("", "backup restore-log " + backups + " copied.dead --as copy");
+
+        assertThat(ports.run("", "group redeliver copied copy --restored").err())
+                .contains("offset 1 of 'copy'", "log 'copied.dead' has it too", "1 letters were redelivered");
+        assertThat(ports.run("", "group replay copied copy --restored --force").err())
+                .contains("log 'copied.dead' has it too");
+        assertThat(ports.cli(redeliver("copied")).path("redelivered").asInt()).isOne();
+        assertThat(group("copied").lag()).isEqualTo(2);
     }
 
     @Test
@@ -435,6 +456,11 @@ class RedeliveryTest {
         assertThat(refused.code()).isNotZero();
         assertThat(refused.err())
                 .contains(name.equals("compacted") ? "walnut group seek compacted 0 --log compacted" : "is gone");
+        if (name.equals("compacted")) { // a queue of the same name in another log makes no difference
+            walnut.createLog("compacted.jobs");
+            walnut.queue("compacted.jobs", name).create(QueueSettings.DEFAULTS);
+            assertThat(ports.run("", redeliver(name)).err()).isEqualTo(refused.err());
+        }
         if (!name.equals("replaced")) {
             assertThatThrownBy(() -> walnut.groups()
                             .redeliver(

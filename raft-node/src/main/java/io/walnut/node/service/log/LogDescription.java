@@ -3,6 +3,7 @@ package io.walnut.node.service.log;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.Restored;
 import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.state.CursorState;
 import java.util.List;
@@ -14,7 +15,6 @@ import java.util.Map;
  * @param compactedRecords the number of records between the start and the end that compactions have removed
  * @param cursors sorted by name
  * @param stableOffset the offset at which readers stop
- * @param restoredEndOffset the offset below which records may have come from a backup
  */
 public record LogDescription(
         LogDetails details,
@@ -24,7 +24,7 @@ public record LogDescription(
         long stableOffset,
         Extents archived,
         WebHook webHook,
-        long restoredEndOffset) {
+        Restored restored) {
     public Map<Setting, Long> settings() {
         return SettingValues.of(details.settings(), policy);
     }

@@ -306,7 +306,7 @@ public final class LogOperations {
                 replica.stableOffset(log),
                 replica.archived(log.id()),
                 WebHook.in(replica.logs().attributes(log.id())),
-                replica.logs().restoredEndOffset(log.id()));
+                replica.logs().restored(log.id()));
     }
 
     @ServiceInternal

@@ -15,6 +15,7 @@ import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.state.CursorState;
 import io.walnut.wal.logs.state.Deletion;
 import io.walnut.wal.logs.state.LogState;
+import io.walnut.wal.logs.state.Origin;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -75,7 +76,12 @@ final class TaggedFields {
                                     69,
                                     log -> !rereads(log).isEmpty(),
                                     TaggedFields::writeRereads,
-                                    TaggedFields::readRereads)))
+                                    TaggedFields::readRereads),
+                            new Field(
+                                    70,
+                                    LogState::hasStoredOrigin,
+                                    TaggedFields::writeOrigin,
+                                    (in, log) -> log.setOrigin(new Origin(in.varint(), readNumbers(in))))))
             .sorted(Comparator.comparingInt(Field::tag))
             .toList();
 
@@ -152,9 +158,18 @@ final class TaggedFields {
         putVarint(out, keys.homeSize() + 1L);
         putVarint(out, keys.strayEnd());
         putVarint(out, keys.deletedEnd());
-        putVarint(out, keys.compactionSwitches().size());
-        for (long offset : keys.compactionSwitches()) {
-            putVarint(out, offset);
+        putNumbers(out, keys.compactionSwitches());
+    }
+
+    private static void writeOrigin(DataOutputStream out, LogState log) throws IOException {
+        putVarint(out, log.origin().endOffset());
+        putNumbers(out, log.origin().logIds());
+    }
+
+    private static void putNumbers(DataOutputStream out, List<Long> numbers) throws IOException {
+        putVarint(out, numbers.size());
+        for (long number : numbers) {
+            putVarint(out, number);
         }
     }
 
@@ -166,15 +181,15 @@ final class TaggedFields {
                 (int) in.varint() - 1,
                 in.varint(),
                 in.varint(),
-                readSwitches(in)));
+                readNumbers(in)));
     }
 
-    private static List<Long> readSwitches(ImageInput in) throws IOException, MalformedException {
-        List<Long> offsets = new ArrayList<>();
+    private static List<Long> readNumbers(ImageInput in) throws IOException, MalformedException {
+        List<Long> numbers = new ArrayList<>();
         for (long left = in.varint(); left != 0; left--) {
-            offsets.add(in.varint());
+            numbers.add(in.varint());
         }
-        return offsets;
+        return numbers;
     }
 
     private static void writeBoundaries(DataOutputStream out, Boundaries boundaries) throws IOException {

@@ -356,6 +356,7 @@ public final class LogStateMachine {
         applied.setVersion(Math.max(version(), (int) to));
         if (!hadRereads && version() >= StateVersion.REDELIVERIES) {
             cursorCommands.rereadAll();
+            restores.storeOrigins();
         }
         return Result.applied();
     }

@@ -6,12 +6,15 @@ import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogSettings;
+import io.walnut.wal.logs.Restored;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.index.IndexFiles;
 import io.walnut.wal.logs.index.LogBatches;
 import io.walnut.wal.logs.state.CursorState;
+import io.walnut.wal.logs.state.Deletion;
 import io.walnut.wal.logs.state.LogState;
+import io.walnut.wal.logs.state.Origin;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -149,11 +152,31 @@ public final class Logs implements LogSeries.Logs {
         return log != null && !log.originalName().isEmpty();
     }
 
-    /** Returns the offset below which the records of a log may have come from a backup; 0 if none has. */
-    public long restoredEndOffset(long logId) {
-        LogState log = catalog.byId.get(logId);
-        // Only a restore adds a scope.
-        return log == null || log.keyScopes().isEmpty() ? 0 : returned.restoredEnd(log);
+    /** Describes the records that a log has got from a backup. */
+    public Restored restored(long logId) {
+        LogState copy = catalog.byId.get(logId);
+        if (copy == null) {
+            return new Restored(0, List.of());
+        }
+        Origin origin = copy.origin();
+        List<Restored.Original> originals = new ArrayList<>();
+        for (long id : origin.logIds()) {
+            LogState log = catalog.byId.stored(id);
+            // The backup may be that of another cluster, whose ids mean other logs here. A copy keeps the time of
+            // creation.
+            if (log != null && id != logId && createdMs(log) == createdMs(copy)) {
+                Deletion deletion = log.deletion();
+                deletedLogs
+                        .keptName(id)
+                        .ifPresent(name ->
+                                originals.add(new Restored.Original(name, deletion == null ? 0 : deletion.id())));
+            }
+        }
+        return new Restored(origin.endOffset(), originals);
+    }
+
+    private long createdMs(LogState log) {
+        return clock.rewinds().visible(log.createdMs());
     }
 
     /** Returns the boundaries of a partition; none if the log does not exist. */

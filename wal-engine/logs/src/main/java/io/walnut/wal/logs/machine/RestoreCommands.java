@@ -8,6 +8,7 @@ import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import io.walnut.wal.logs.image.ImageReader;
 import io.walnut.wal.logs.state.LogState;
+import io.walnut.wal.logs.state.Origin;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -109,6 +110,7 @@ record RestoreCommands(
                                 sources.get(number),
                                 timeMs -> Math.clamp(clock.storedTime(timeMs), 0, clock.lastTimestampMs()),
                                 applied.begunLsn());
+                        log.setOrigin(originOfCopy(sources.get(number)));
                         log.limitTo(applied.version());
                         if (applied.version() >= StateVersion.RETURNED_LOCKS) {
                             QueueCommands.excuseLocks(log);
@@ -120,6 +122,28 @@ record RestoreCommands(
                     publishing.publish(logs, sources.getFirst().name(), finish.name(), partitions);
                     return Results.done(logs.getFirst());
                 });
+    }
+
+    private static Origin originOfCopy(LogState source) {
+        return new Origin(
+                source.endOffset(),
+                Stream.concat(source.origin().logIds().stream(), Stream.of(source.id))
+                        .distinct()
+                        .toList());
+    }
+
+    /** Called when the state begins to store origins. Records that restored logs get from then on are their own. */
+    void storeOrigins() {
+        List<LogState> restored = new ArrayList<>();
+        catalog.byId.storedInOrder(0).forEachRemaining(log -> {
+            if (!log.keyScopes().isEmpty()) {
+                restored.add(log);
+            }
+        });
+        for (LogState log : restored) {
+            catalog.byId.beforeChange(log);
+            log.setOrigin(log.origin());
+        }
     }
 
     /** @param topicSize the size that the topic in the source must have, or 0 for any */

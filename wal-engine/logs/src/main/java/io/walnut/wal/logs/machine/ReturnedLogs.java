@@ -78,13 +78,6 @@ final class ReturnedLogs {
         return producer.nextSequence > 0 && producer.lastAppendMs() <= switchMs;
     }
 
-    /** Returns the offset below which a restored log may have records from its backup. Version 5 has not stored where they end. */
-    long restoredEnd(LogState log) {
-        return applied.version() < StateVersion.RETURNED_LOGS || log.createdMs() <= switchMs
-                ? log.info().endOffset()
-                : log.returnOffset();
-    }
-
     /** Called when a log is deleted for good. */
     void forget(LogState log) {
         unrecordedEnds.remove(log.id);

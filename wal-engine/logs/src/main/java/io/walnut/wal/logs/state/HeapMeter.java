@@ -107,7 +107,7 @@ public final class HeapMeter {
 
     private static long recoveryBytes(LogState log) {
         return log.importedState().length
-                + (long) TOPIC_ITEM_BYTES * log.keyScopes().size()
+                + 2L * TOPIC_ITEM_BYTES * log.keyScopes().size() // a restore adds a scope, and an id to the origin
                 + (log.deletion() == null ? 0 : DELETION_BYTES);
     }
 

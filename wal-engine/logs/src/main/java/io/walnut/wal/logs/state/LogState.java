@@ -92,6 +92,7 @@ public final class LogState extends BatchIndex {
         String attributes = "";
         TopicState topic = TopicState.SINGLE;
         List<Long> keyScopes = List.of();
+        Origin origin = Origin.NONE;
         byte[] importedState = NO_BYTES;
 
         @Nullable
@@ -121,6 +122,7 @@ public final class LogState extends BatchIndex {
             own.returnOffset = returnOffset;
             own.originalName = originalName;
             own.keyScopes = keyScopes;
+            own.origin = origin;
             own.importedState = importedState;
             own.deletion = deletion;
             return own;
@@ -640,6 +642,22 @@ public final class LogState extends BatchIndex {
         extras().keyScopes = List.copyOf(scopes);
     }
 
+    /** Before version 6, the state does not store the origin of a restored log, so all of its records may be from the backup. */
+    public synchronized Origin origin() {
+        if (extras == null || extras.keyScopes.isEmpty()) {
+            return Origin.NONE;
+        }
+        return hasStoredOrigin() ? extras.origin : new Origin(endOffset(), extras.keyScopes.subList(0, 1));
+    }
+
+    public synchronized boolean hasStoredOrigin() {
+        return extras != null && !extras.origin.equals(Origin.NONE);
+    }
+
+    public synchronized void setOrigin(Origin origin) {
+        extras().origin = origin;
+    }
+
     /**
      * Copies the whole state of another log, except its id and name, its records and gaps, its leases and its open transactions.
      *
@@ -920,6 +938,7 @@ public final class LogState extends BatchIndex {
         }
         if (stateVersion < StateVersion.REDELIVERIES && extras != null) {
             extras.cursors.dropRedeliveries();
+            extras.origin = Origin.NONE;
         }
     }
 

@@ -95,15 +95,17 @@ class RestoreCommandsTest {
 
     @ParameterizedTest
     @CsvSource({"5, 8", "6, 4"})
-    void allRecordsCountAsRestoredIfTheStateHasNotStoredWhereTheyEnd(int version, long end) throws Exception {
+    void theRestoredRecordsEndAtTheRestoreOrAtTheUpgrade(int version, long end) throws Exception {
         LogStateMachine state = beforeTheLastStep(version);
         finish(state, bytes -> bytes);
-        apply(state, new Command.Append(10, List.of(new AppendItem(3, 0, 0, 0, 4, 0, ByteBuffer.allocate(1)))));
-        assertThat(state.logs().restoredEndOffset(3)).isEqualTo(end);
+        var append = new Command.Append(10, List.of(new AppendItem(3, 0, 0, 0, 4, 0, ByteBuffer.allocate(1))));
+        apply(state, append);
+        assertThat(state.logs().restored(3).endOffset()).isEqualTo(end);
 
         apply(state, new Command.Upgrade(StateVersion.latest()));
-        assertThat(state.logs().restoredEndOffset(3)).isEqualTo(end);
-        assertThat(state.logs().restoredEndOffset(1)).isZero();
+        apply(state, append);
+        assertThat(state.logs().restored(3).endOffset()).isEqualTo(end);
+        assertThat(state.logs().restored(1).endOffset()).isZero();
     }
 
     @Test
