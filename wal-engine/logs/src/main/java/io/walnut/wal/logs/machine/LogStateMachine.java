@@ -117,7 +117,7 @@ public final class LogStateMachine {
             topicCursors);
 
     // The views, for readers.
-    private final Logs logs = new Logs(clock, catalog, index, keyState, returned, archive, deletedLogs);
+    private final Logs logs = new Logs(clock, catalog, index, keyState, archive, deletedLogs);
     private final Batches batches = new Batches(clock, images, byId, index);
     private final KnownProducers producers = new KnownProducers(clock, byId, returned, deletedLogs);
     private final Transactions transactions = new Transactions(clock, byId, transactionTable);

@@ -35,7 +35,6 @@ public final class Logs implements LogSeries.Logs {
     private final Catalog catalog;
     private final IndexState index;
     private final KeyState keyState;
-    private final ReturnedLogs returned;
     private final ArchiveIndex archive;
     private final DeletedLogs deletedLogs;
 
@@ -46,14 +45,12 @@ public final class Logs implements LogSeries.Logs {
             Catalog catalog,
             IndexState index,
             KeyState keyState,
-            ReturnedLogs returned,
             ArchiveIndex archive,
             DeletedLogs deletedLogs) {
         this.clock = clock;
         this.catalog = catalog;
         this.index = index;
         this.keyState = keyState;
-        this.returned = returned;
         this.archive = archive;
         this.deletedLogs = deletedLogs;
     }
