@@ -20,7 +20,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        step: [verify, agents, nodes, chaos, engine, advisories]
+        step: [verify, agents, nodes, chaos, archive, engine, advisories]
     steps:
       - uses: actions/checkout@v5
         with:

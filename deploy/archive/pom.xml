@@ -23,6 +23,8 @@
     <maven.deploy.skip>true</maven.deploy.skip>
     <!-- Every release build tests its archive, whichever suites the other modules run. -->
     <includedTestTags>any() | none()</includedTestTags>
+    <!-- .ci/run has a step of its own for them. -->
+    <archiveTests.phase>integration-test</archiveTests.phase>
     <surefire.printSummary>true</surefire.printSummary>
     <maven.test.redirectTestOutputToFile>false</maven.test.redirectTestOutputToFile>
   </properties>
@@ -167,7 +169,7 @@
         </configuration>
         <executions>
           <execution>
-            <phase>integration-test</phase>
+            <phase>${archiveTests.phase}</phase>
             <goals>
               <goal>test</goal>
             </goals>
