@@ -9,6 +9,6 @@ import java.util.List;
  * @param originals the logs of this cluster of which it is a copy, if they exist or can be undeleted
  */
 public record Restored(long endOffset, List<Original> originals) {
-    /** @param deletionId the id with which an undelete returns the log, or 0 if it is not deleted */
+    /** A log, with the id by which an undelete returns it, or 0 if it is not deleted. */
     public record Original(String name, long deletionId) {}
 }
