@@ -18,7 +18,6 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.RecordTimes;
 import io.walnut.wal.logs.Result;
-import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import io.walnut.wal.logs.command.Settlement;
@@ -266,10 +265,7 @@ public final class DeadLetters implements AutoCloseable {
 
     /** The cluster has accepted these records before, so the configured limits do not apply again. */
     private RecordTimes check(LogPolicy policy, ByteBuffer batch, int count) throws ServiceException {
-        int maxBytes = replica.supports(StateVersion.LARGE_BATCHES)
-                ? config.largestBatchBytes()
-                : config.limits().batchBytes();
-        return new BatchCheck(maxBytes, policy).check(batch, count, BatchCheck.crc32c(batch));
+        return new BatchCheck(config.largestBatchBytes(), policy).check(batch, count, BatchCheck.crc32c(batch));
     }
 
     private AppendItem item(LogInfo target, LogPolicy policy, ByteBuffer letters, int count) throws ServiceException {
