@@ -34,10 +34,7 @@ final class ManPage {
     }
 
     static List<CommandLine> subcommands(CommandLine command) {
-        return command.getSubcommands().values().stream()
-                .distinct()
-                .filter(each -> !each.getCommandSpec().usageMessage().hidden())
-                .toList();
+        return command.getSubcommands().values().stream().distinct().toList();
     }
 
     private String render() {

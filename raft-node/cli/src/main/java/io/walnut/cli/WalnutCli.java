@@ -65,7 +65,7 @@ public final class WalnutCli {
         CommandSpec summary() {
             CommandLine.Command annotation = type.getAnnotation(CommandLine.Command.class);
             CommandSpec spec = CommandSpec.create().name(annotation.name());
-            spec.usageMessage().description(annotation.description());
+            spec.usageMessage().description(annotation.description()).hidden(annotation.hidden());
             return spec;
         }
     }

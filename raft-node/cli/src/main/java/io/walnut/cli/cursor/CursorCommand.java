@@ -34,9 +34,13 @@ import picocli.CommandLine.Spec;
 /** {@code walnut cursor ...}: named positions in a log. */
 @Command(
         name = "cursor",
+        hidden = true,
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
-        description = "Show, set and remove cursors, which are named positions in a log.")
+        description = {
+            "Show, set and remove cursors, which are named positions in a log.",
+            "For older scripts; use 'walnut log describe' and 'walnut group' instead."
+        })
 public final class CursorCommand implements Runnable {
     private static final List<String> COLUMNS =
             List.of("cursor", "offset", "lag", "moved", "lease_owner", "lease_expires", "lag_seconds");
@@ -69,7 +73,10 @@ public final class CursorCommand implements Runnable {
             name = "ls",
             aliases = "list",
             mixinStandardHelpOptions = true,
-            description = "List the cursors of a log, each with its lag, last move and lease.")
+            description = {
+                "List the cursors of a log, each with its lag, last move and lease.",
+                "The fields are cursor, offset, lag, moved, lease_owner, lease_expires and lag_seconds, and log for a topic."
+            })
     static final class Ls extends ClientCommand implements PrintingCommand {
         @Parameters(paramLabel = "LOG", description = "Name of the log or topic.")
         String log;
@@ -128,7 +135,7 @@ public final class CursorCommand implements Runnable {
         @Option(
                 names = "--expect",
                 paramLabel = "OFFSET",
-                description = "Set it only if it is at this offset. A new cursor is at 0.")
+                description = "Set it only if it is at this offset, or else exit with 6. A new cursor is at 0.")
         @Nullable
         Long expected;
 

@@ -3,6 +3,7 @@ package io.walnut.cli.group;
 import io.walnut.cli.options.ClientCommand;
 import io.walnut.cli.options.TargetConverter;
 import io.walnut.cli.options.UsageErrors;
+import io.walnut.cli.output.BadInputException;
 import io.walnut.cli.output.Output;
 import io.walnut.cli.output.PrintingCommand;
 import io.walnut.cli.output.Terminal;
@@ -10,6 +11,7 @@ import io.walnut.cli.queue.QueueCommand;
 import io.walnut.client.ConsumerGroups;
 import io.walnut.client.GroupState;
 import io.walnut.client.OffsetSelector;
+import io.walnut.client.PartitionedLog;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.text.Printable;
@@ -37,6 +39,7 @@ import picocli.CommandLine.Spec;
         synopsisSubcommandLabel = "COMMAND",
         description = "List, describe, move and delete consumer groups, and deliver their dead letters again.")
 public final class GroupCommand implements Runnable {
+    private static final List<String> KAFKA_PREFIXES = List.of("kafka/", "share/");
     private static final String GROUP =
             "Name of the group. That of a Kafka group may be given without its prefix kafka/.";
 
@@ -62,7 +65,7 @@ public final class GroupCommand implements Runnable {
         try {
             return groups.describe(name);
         } catch (WalnutException.LogNotFound missing) {
-            for (String prefix : List.of("kafka/", "share/")) {
+            for (String prefix : KAFKA_PREFIXES) {
                 try {
                     return groups.describe(prefix + name);
                 } catch (WalnutException.LogNotFound e) {
@@ -270,6 +273,9 @@ public final class GroupCommand implements Runnable {
         @Nullable
         String log;
 
+        @Option(names = "--create", description = "With --log: create the group there if it does not exist.")
+        boolean create;
+
         @Option(names = "--dry-run", description = "Print the moves, and change nothing.")
         boolean dryRun;
 
@@ -279,8 +285,20 @@ public final class GroupCommand implements Runnable {
 
         @Override
         protected void run(Walnut walnut) throws IOException {
+            if (create && log == null) {
+                throw new CommandLine.ParameterException(client.spec.commandLine(), "--create needs --log");
+            }
             ConsumerGroups groups = walnut.groups();
-            String group = fullName(groups, name, terminal);
+            String group;
+            try {
+                group = fullName(groups, name, terminal);
+            } catch (WalnutException.LogNotFound missing) {
+                if (!create || log == null) {
+                    throw missing;
+                }
+                create(walnut.partitioned(log));
+                return;
+            }
             List<ConsumerGroups.Position> before = groups.describe(group).positions();
             List<ConsumerGroups.Move> moves = dryRun ? groups.planSeek(group, log, to) : groups.seek(group, log, to);
             client.output.print(
@@ -304,6 +322,28 @@ public final class GroupCommand implements Runnable {
                         .println("walnut: this seek cancels the redelivery of " + cancelled
                                 + " records; their dead letters remain");
             }
+            noteDryRun();
+        }
+
+        private void create(PartitionedLog logs) throws IOException {
+            if (KAFKA_PREFIXES.stream().anyMatch(name::startsWith)) {
+                throw new BadInputException("only Kafka's clients can create the group '" + Printable.of(name)
+                        + "'; set its offsets with them, or start one of its consumers first");
+            }
+            Map<String, Long> offsets = logs.offsets(to);
+            if (!dryRun) {
+                logs.commitCursor(name, offsets);
+            }
+            client.output.print(
+                    terminal,
+                    MOVE,
+                    offsets.entrySet().stream()
+                            .map(at -> row(MOVE, at.getKey(), null, at.getValue(), null))
+                            .toList());
+            noteDryRun();
+        }
+
+        private void noteDryRun() {
             if (dryRun) {
                 terminal.err().println("walnut: this was a dry run; nothing has changed");
             }

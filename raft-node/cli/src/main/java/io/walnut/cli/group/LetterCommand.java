@@ -17,6 +17,7 @@ import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.text.Printable;
+import io.walnut.text.ShellWord;
 import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -99,8 +100,8 @@ abstract class LetterCommand extends ClientCommand {
         }
         String cursor = CURSOR_PREFIX + Printable.of(group);
         if (skipped > 0 && !dryRun) {
-            warn("to return to skipped letters, move the cursor '" + cursor
-                    + "' back with 'walnut cursor set'; that also repeats the letters after them");
+            warn("to return to skipped letters, run 'walnut group seek " + ShellWord.of(CURSOR_PREFIX + group)
+                    + " OFFSET --log LOG'; that also repeats the letters after them");
         }
         if (done == 0 && otherGroup != null) {
             warn("there are no new letters of '" + Printable.of(group) + "', but some of '" + Printable.of(otherGroup)

@@ -15,7 +15,7 @@ public final class CommandList {
     private static final List<Subject> SUBJECTS = List.of(
             new Subject("Try it out", List.of("up", "down", "demo")),
             new Subject("Logs and records", List.of("log", "append", "read", "tail", "get", "history", "find", "trim")),
-            new Subject("Consumers", List.of("group", "queue", "cursor")),
+            new Subject("Consumers", List.of("group", "queue")),
             new Subject(
                     "Find out what is wrong",
                     List.of("explain", "top", "alarm", "log-level", "selftest", "support-bundle")),

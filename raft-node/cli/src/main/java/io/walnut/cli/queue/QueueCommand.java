@@ -173,7 +173,8 @@ public final class QueueCommand implements Runnable {
     @Command(
             name = "describe",
             mixinStandardHelpOptions = true,
-            description = "Show the counts and the settings of a queue. 'walnut group ls' lists all queues.")
+            description =
+                    "Show the settings of a queue. 'walnut group ls' and 'group describe' show how queues are doing.")
     static final class Describe extends QueueSubcommand implements PrintingCommand {
         Describe(Terminal terminal) {
             super(terminal);

@@ -871,12 +871,15 @@ class GrowthOrderTest {
 
         assertThatThrownBy(() -> walnut.forceDelete("unread/2"))
                 .isInstanceOf(WalnutException.Refused.class)
-                .hasMessageContainingAll("group 'table' is at offset 0", "could miss deletes");
+                .hasMessageContainingAll(
+                        "group 'table' is at offset 0",
+                        "could miss deletes",
+                        "walnut group seek table end --log unread/2");
 
         var _ = walnut.trim("unread/2", 1);
         assertThatThrownBy(() -> walnut.forceDelete("unread/2")).isInstanceOf(WalnutException.Refused.class);
 
-        walnut.commitCursor("unread/2", "table", 1);
+        ports.cli("", "group seek table end --log unread/2");
         walnut.forceDelete("unread/2");
         assertThat(walnut.partitioned("unread").logs()).hasSize(2);
     }

@@ -139,11 +139,11 @@ class QueuesTest {
                 .hasMessageContainingAll(
                         "log '" + last + "': cursor 'billing' is a queue",
                         "'walnut queue rm'",
-                        "to 1 with 'walnut cursor set'");
+                        "to 1 in this log with 'walnut group seek --create --log'");
         assertThat(topic.cursor("billing")).isEqualTo(before);
 
         ports.cli("", "queue rm " + last + " billing");
-        ports.cli("", "cursor set " + last + " billing 1");
+        ports.cli("", "group seek billing 1 --create --log " + last);
         assertThat(topic.cursor("billing")).isEqualTo(before);
         topic.commitCursor("billing", ends);
         assertThat(topic.cursor("billing")).isEqualTo(ends);

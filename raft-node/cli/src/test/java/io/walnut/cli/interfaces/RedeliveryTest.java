@@ -314,7 +314,14 @@ class RedeliveryTest {
         ports.cli("", "log undelete restored.dead");
         assertThat(ports.cli(redeliver("restored")).path("redelivered").asInt()).isOne();
         assertThat(ports.run("", "group rm replay/restored").err()).contains("repeats all of them");
-        walnut.commitCursor("restored.dead", "replay/restored", 0);
+        assertThat(ports.run("", "group seek kafka/new 0 --create --log restored")
+                        .err())
+                .contains("only Kafka's clients");
+        ports.cli("", "group seek replay/restored 1 --create --log restored.dead");
+        assertThat(ports.cli(redeliver("restored") + " --dry-run")
+                        .path("to_redeliver")
+                        .asInt())
+                .isOne();
         assertThat(ports.run("", "cursor rm restored.dead replay/restored").err())
                 .contains("repeats all of them");
     }

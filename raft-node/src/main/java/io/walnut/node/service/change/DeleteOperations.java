@@ -157,8 +157,8 @@ public final class DeleteOperations {
                     call.may(ServiceOperation.DESCRIBE, slowest.getValue().name()) ? slowest.getKey() : "GROUP";
             throw ServiceException.refused("group '" + group + "' is at offset " + at + " of '" + partition.name()
                     + "', and could miss deletes of keys that it has read in other partitions; let it reach offset "
-                    + partition.endOffset() + ". To give up the deletes, run 'walnut cursor set " + partition.name()
-                    + " " + group + " " + partition.endOffset() + "', and rebuild the group's table");
+                    + partition.endOffset() + ". To give up the deletes, run 'walnut group seek " + group
+                    + " end --log " + partition.name() + "', and rebuild the group's table");
         }
     }
 

@@ -147,8 +147,8 @@ public final class Cursors {
                         Reason.QUEUE_CONFLICT,
                         "cursor '" + name
                                 + "' is a queue, which moves as its jobs are finished; take jobs from it, or move it with 'walnut group seek'."
-                                + " To make it a plain cursor, remove the queue with 'walnut queue rm', and then set the cursor of this log to "
-                                + get(name).offset() + " with 'walnut cursor set'",
+                                + " To make it a plain cursor, remove the queue with 'walnut queue rm', and then move the group to "
+                                + get(name).offset() + " in this log with 'walnut group seek --create --log'",
                         0)
                 : null;
     }
