@@ -31,7 +31,7 @@ import java.util.concurrent.ScheduledExecutorService;
 final class LogMaintenance implements AutoCloseable {
     private static final Duration INTERVAL = Duration.ofMillis(250);
 
-    private final RaftMember group;
+    private final RaftMember raft;
     private final RaftLeader leader;
     private final PageReader pages;
     private final int entryBytes;
@@ -49,39 +49,39 @@ final class LogMaintenance implements AutoCloseable {
     private CompletableFuture<?> forgetting = CompletableFuture.completedFuture(null);
 
     /** Starts retention and the other periodic tasks. */
-    LogMaintenance(RaftMember group, RaftLeader leader, HiddenValues hidden, NodeConfig config, long heapBytes) {
-        this.timer = group.environment().newTimer("log-maintenance");
-        this.group = group;
+    LogMaintenance(RaftMember raft, RaftLeader leader, HiddenValues hidden, NodeConfig config, long heapBytes) {
+        this.timer = raft.environment().newTimer("log-maintenance");
+        this.raft = raft;
         this.leader = leader;
         this.entryBytes = config.limits().entryBytes();
-        this.pages = group.logs().pages();
+        this.pages = raft.logs().pages();
         this.producers = new ProducerExpiry(
                 config.heap().producerIdleTime(),
                 () -> leader.heap().smallestLimit().bytes());
         this.retention = new RetentionScheduler(
                 pages,
                 hidden,
-                group::isReadyLeader,
+                raft::isReadyLeader,
                 leader::submit,
                 this::expiryTime,
                 config.limits().entryBytes(),
                 producers,
                 config.dataDir(),
                 heapBytes,
-                group.environment());
+                raft.environment());
         repeatWhileLeader("upgrade the state", () -> leader.proposeStateVersion(neededStateVersion()));
         repeatWhileLeader("finalize the upgrade", this::finalizeUpgrade);
         repeatWhileLeader("correct the time of the logs", this::correctTime);
         repeatWhileLeader(
                 "renew the locks of jobs",
-                () -> group.clock().now().ifPresent(now -> leader.locks().step(now.millis())));
+                () -> raft.clock().now().ifPresent(now -> leader.locks().step(now.millis())));
         repeatWhileLeader("store idempotency keys", this::storeIdempotencyKeys);
         repeatWhileLeader("forget deleted logs", this::forgetDeletedLogs);
     }
 
     private void repeatWhileLeader(String action, Runnable task) {
         Runnable ifLeader = () -> {
-            if (group.isReadyLeader()) {
+            if (raft.isReadyLeader()) {
                 task.run();
             }
         };
@@ -103,13 +103,13 @@ final class LogMaintenance implements AutoCloseable {
 
     /** Returns the version that the state needs even if the upgrade is not finalized yet. */
     private int neededStateVersion() {
-        if (group.hasSkippedEntries()) { // an older release would apply them
+        if (raft.hasSkippedEntries()) { // an older release would apply them
             return StateVersion.SKIPPED_ENTRIES;
         }
-        if (group.members().stream().anyMatch(Member::isStandby)) {
+        if (raft.members().stream().anyMatch(Member::isStandby)) {
             return StateVersion.STANDBYS;
         }
-        if (group.logs().needsIndexFiles()
+        if (raft.logs().needsIndexFiles()
                 || leader.heap()
                         .smallestLimit()
                         .isStrainedByBatches(leader.heap().usage())) {
@@ -123,7 +123,7 @@ final class LogMaintenance implements AutoCloseable {
 
     /** Blocks only while a changed schedule is committed. */
     private void finalizeUpgrade() {
-        Optional<ClusterClock.Time> now = group.clock().now();
+        Optional<ClusterClock.Time> now = raft.clock().now();
         try {
             if (now.isPresent()) {
                 leader.finalizer().step(now.get().earliestMs());
@@ -139,7 +139,7 @@ final class LogMaintenance implements AutoCloseable {
     private void correctTime() {
         if (rewinding.isDone()
                 && dueRewind()
-                        .filter(rewind -> group.logs().supports(rewind.stateVersion()))
+                        .filter(rewind -> raft.logs().supports(rewind.stateVersion()))
                         .isPresent()) {
             rewinding = retention.rewind(this::dueRewind);
         }
@@ -150,14 +150,14 @@ final class LogMaintenance implements AutoCloseable {
         List<Command.AppendItem> due =
                 storingKeys.isDone() ? IdempotencyLog.dueBatches(pages.state(), entryBytes) : List.of();
         if (!due.isEmpty()) {
-            group.clock().now().ifPresent(now -> storingKeys = leader.submit(new Command.Append(now.millis(), due)));
+            raft.clock().now().ifPresent(now -> storingKeys = leader.submit(new Command.Append(now.millis(), due)));
         }
     }
 
     /** Does not block. */
     private void forgetDeletedLogs() {
         if (forgetting.isDone()) {
-            OptionalLong nowMs = group.clock().now().stream()
+            OptionalLong nowMs = raft.clock().now().stream()
                     .mapToLong(ClusterClock.Time::earliestMs)
                     .findAny();
             leader.deleted()
@@ -167,7 +167,7 @@ final class LogMaintenance implements AutoCloseable {
     }
 
     private Optional<Command.Rewind> dueRewind() {
-        return group.clock()
+        return raft.clock()
                 .now()
                 .filter(now -> now.agreed() && pages.state().needsRewind(now.millis()))
                 .map(now -> new Command.Rewind(now.millis()));

@@ -76,7 +76,7 @@ public final class Node implements AutoCloseable {
 
     private final NodeConfig config;
     private final RaftMember member;
-    private final RaftGroupNode group;
+    private final RaftGroupNode raft;
     private final ReplicatedLogs logs;
     private final GrpcServer grpc;
     private final AtomicBoolean stopping = new AtomicBoolean();
@@ -88,7 +88,7 @@ public final class Node implements AutoCloseable {
     private Node(NodeConfig config, RatisMember member, ReplicatedLogs logs, GrpcServer grpc, OpenParts opened) {
         this.config = config;
         this.member = member;
-        this.group = member.group();
+        this.raft = member.raft();
         this.logs = logs;
         this.grpc = grpc;
         this.opened = opened;
@@ -132,7 +132,7 @@ public final class Node implements AutoCloseable {
                         config.dataDir(),
                         cause.getMessage())));
         try {
-            EmbeddedWalnut.awaitReady(node::health, node.group::failure, config.dataDir());
+            EmbeddedWalnut.awaitReady(node::health, node.raft::failure, config.dataDir());
             return node.grpc.inProcessClient(client, node::close);
         } catch (StartException | RuntimeException | Error e) {
             node.close();
@@ -152,23 +152,23 @@ public final class Node implements AutoCloseable {
             Files.createDirectories(directory.raft(), OwnerOnly.directory(directory.raft()));
             NodeMetrics metrics = new NodeMetrics(opened.add(NodeTracing.start(config)));
             AccessControl access = opened.add(AccessControl.start(config, metrics, InstantSource.system()));
-            RaftOptions raft =
+            RaftOptions raftOptions =
                     options(config, directory.raft()).withAccess(access).withWalObserver(metrics.walObserver());
             MemberReports reports = new MemberReports();
-            raft = reports.servedBy(NodeTracing.asFollower(member.apply(raft), metrics.tracing));
+            raftOptions = reports.servedBy(NodeTracing.asFollower(member.apply(raftOptions), metrics.tracing));
             LeaderRequests toLeader = new LeaderRequests();
-            raft = toLeader.servedBy(raft);
+            raftOptions = toLeader.servedBy(raftOptions);
             Optional<ObjectStore> store = config.tierStore().isEmpty()
                     ? Optional.empty()
                     : Optional.of(
                             opened.add(ObjectStores.open(config.tierStore().get())));
-            RaftGroupNode group = opened.add(RaftGroupNode.start(raft, onFailure));
+            RaftGroupNode raft = opened.add(RaftGroupNode.start(raftOptions, onFailure));
             var resources = new ReplicatedLogs.Resources(
-                    Runtime.getRuntime().maxMemory(), raft.groupDirectory(), directory.keys(), store);
-            RatisMember ratis = new RatisMember(group, raft.environment());
+                    Runtime.getRuntime().maxMemory(), raftOptions.groupDirectory(), directory.keys(), store);
+            RatisMember ratis = new RatisMember(raft, raftOptions.environment());
             ReplicatedLogs logs = opened.add(new ReplicatedLogs(ratis, resources, config, metrics));
             ClusterOperations cluster =
-                    new ClusterOperations(group, reports, config, BuildVersion.version(), raft.environment());
+                    new ClusterOperations(raft, reports, config, BuildVersion.version(), raftOptions.environment());
             NodeService service = opened.add(new NodeService(
                     logs.replica(), logs.leader(), logs::compact, cluster::unfilteredStatus, config, metrics));
             access.useTopics(service.catalog().names());
@@ -193,7 +193,7 @@ public final class Node implements AutoCloseable {
                                     metrics,
                                     access,
                                     new AdminServices(
-                                            group,
+                                            raft,
                                             config,
                                             service.imports(),
                                             service.restores(),
@@ -207,7 +207,7 @@ public final class Node implements AutoCloseable {
                 return node;
             }
             node.onStopping.add(cluster::reportStopping);
-            ForwardedCalls forwarded = new ForwardedCalls(config.nodeId(), group, toLeader, access);
+            ForwardedCalls forwarded = new ForwardedCalls(config.nodeId(), raft, toLeader, access);
             RestApi rest = new RestApi(
                     config,
                     service,
@@ -237,7 +237,7 @@ public final class Node implements AutoCloseable {
                         config.kafka().port());
             }
             opened.add(service.lag().monitor()).start(metrics);
-            NodeGauges.register(metrics, group, logs.leader(), node::health);
+            NodeGauges.register(metrics, raft, logs.leader(), node::health);
             opened.add(activity.recorder()).start();
             // Needed even if this node has no console, because the consoles of the other members ask it about groups.
             Api api = Api.of(config, service, cluster, activity, forwarded);
@@ -366,9 +366,9 @@ public final class Node implements AutoCloseable {
     /** Returns the current health of this node. Never waits for the disk. */
     public Health health() {
         // A standby that waits for a pack counts as having applied its stored entries, because it is just as useful.
-        RaftStatus status = logs.tier().awaitsReplication() ? group.status().withAllApplied() : group.status();
-        return health(status, stopping.get(), group.isReadyLeader())
-                .withAlarms(group.health().alarms().active().stream()
+        RaftStatus status = logs.tier().awaitsReplication() ? raft.status().withAllApplied() : raft.status();
+        return health(status, stopping.get(), raft.isReadyLeader())
+                .withAlarms(raft.health().alarms().active().stream()
                         .map(alarm -> alarm.node() + " " + alarm.kind() + ": "
                                 + alarm.kind().advice())
                         .toList());
@@ -398,7 +398,7 @@ public final class Node implements AutoCloseable {
             if (!logs.leader().batcher().drain(DRAIN)) {
                 LOG.warn("node={}: some appends were not answered before the node stopped", config.nodeId());
             }
-            group.transferLeadership(TRANSFER);
+            raft.transferLeadership(TRANSFER);
             serveAsFollower(config.stopDelay());
             grpc.stop(CALLS);
         } finally {
@@ -410,7 +410,7 @@ public final class Node implements AutoCloseable {
     /** Keeps serving for {@code time}. Returns early if this node is the leader, because it no longer accepts appends. */
     private void serveAsFollower(Duration time) throws InterruptedException {
         long end = System.nanoTime() + time.toNanos();
-        while (System.nanoTime() - end < 0 && !group.isReadyLeader()) {
+        while (System.nanoTime() - end < 0 && !raft.isReadyLeader()) {
             Thread.sleep(CHECK_ROLE_EVERY);
         }
     }

@@ -23,20 +23,19 @@ import java.util.stream.Stream;
 final class NodeGauges {
     private NodeGauges() {}
 
-    static void register(NodeMetrics metrics, RaftGroupNode group, RaftLeader leader, Supplier<Health> health) {
-        RaftMetrics groupMetrics = new RaftMetrics(group);
+    static void register(NodeMetrics metrics, RaftGroupNode raft, RaftLeader leader, Supplier<Health> health) {
+        RaftMetrics groupMetrics = new RaftMetrics(raft);
         metrics.gauge(Metric.WALNUT_READY, () -> health.get().ready() ? 1 : 0);
-        metrics.gauge(
-                Metric.WALNUT_PAUSED_SECONDS, () -> group.health().pauses().millis() / 1e3);
+        metrics.gauge(Metric.WALNUT_PAUSED_SECONDS, () -> raft.health().pauses().millis() / 1e3);
         metrics.gauge(
                 Metric.WALNUT_APPEND_IN_FLIGHT_BYTES,
                 () -> leader.batcher().inFlightBytes() + metrics.atomicAppendBytes.sum());
-        metrics.gauge(Metric.WALNUT_LOGS, () -> group.logs().size());
+        metrics.gauge(Metric.WALNUT_LOGS, () -> raft.logs().size());
         heap(metrics, leader.heap());
-        raft(metrics, group, groupMetrics);
-        members(metrics, group, groupMetrics);
-        alarms(metrics, group);
-        storage(metrics, group, groupMetrics);
+        raft(metrics, raft, groupMetrics);
+        members(metrics, raft, groupMetrics);
+        alarms(metrics, raft);
+        storage(metrics, raft, groupMetrics);
     }
 
     private static void heap(NodeMetrics metrics, HeapGuard heap) {
@@ -52,24 +51,24 @@ final class NodeGauges {
                 .toList();
     }
 
-    private static void raft(NodeMetrics metrics, RaftGroupNode group, RaftMetrics groupMetrics) {
-        metrics.gauge(Metric.WALNUT_HAS_LEADER, () -> group.leader().isPresent() ? 1 : 0);
-        metrics.gauge(Metric.WALNUT_IS_LEADER, () -> group.status().role() == RaftStatus.Role.LEADER ? 1 : 0);
-        metrics.gauge(Metric.WALNUT_RAFT_TERM, group::term);
-        metrics.gauge(Metric.WALNUT_RAFT_COMMIT_INDEX, () -> group.status().commitIndex());
-        metrics.gauge(Metric.WALNUT_RAFT_APPLIED_INDEX, group.reads()::appliedIndex);
+    private static void raft(NodeMetrics metrics, RaftGroupNode raft, RaftMetrics groupMetrics) {
+        metrics.gauge(Metric.WALNUT_HAS_LEADER, () -> raft.leader().isPresent() ? 1 : 0);
+        metrics.gauge(Metric.WALNUT_IS_LEADER, () -> raft.status().role() == RaftStatus.Role.LEADER ? 1 : 0);
+        metrics.gauge(Metric.WALNUT_RAFT_TERM, raft::term);
+        metrics.gauge(Metric.WALNUT_RAFT_COMMIT_INDEX, () -> raft.status().commitIndex());
+        metrics.gauge(Metric.WALNUT_RAFT_APPLIED_INDEX, raft.reads()::appliedIndex);
         groupMetrics.onNewLeader((term, leader) -> {
             metrics.leaderChanges.inc();
             NodeEvents.leaderChanged(term, leader);
         });
     }
 
-    private static void members(NodeMetrics metrics, RaftGroupNode group, RaftMetrics groupMetrics) {
+    private static void members(NodeMetrics metrics, RaftGroupNode raft, RaftMetrics groupMetrics) {
         metrics.series(
                 Metric.WALNUT_MEMBER_INFO,
-                () -> List.of(Sample.of(1, group.status().nodeId())));
+                () -> List.of(Sample.of(1, raft.status().nodeId())));
         metrics.series(Metric.WALNUT_MEMBERS, () -> {
-            List<Member> members = group.members();
+            List<Member> members = raft.members();
             long voters = members.stream().filter(Member::votes).count();
             return List.of(Sample.of(voters, "voter"), Sample.of(members.size() - voters, "learner"));
         });
@@ -80,12 +79,12 @@ final class NodeGauges {
                         .toList());
         metrics.series(
                 Metric.WALNUT_FOLLOWER_LAG_SECONDS,
-                () -> group.progress().lags().stream()
+                () -> raft.progress().lags().stream()
                         .map(lag -> Sample.of(lag.time().toMillis() / 1e3, lag.id()))
                         .toList());
         metrics.series(
                 Metric.WALNUT_FOLLOWER_STANDBY,
-                () -> group.progress().lags().stream()
+                () -> raft.progress().lags().stream()
                         .map(lag -> Sample.of(lag.standby() ? 1 : 0, lag.id()))
                         .toList());
         metrics.series(
@@ -95,18 +94,18 @@ final class NodeGauges {
                         .toList());
     }
 
-    private static void alarms(NodeMetrics metrics, RaftGroupNode group) {
+    private static void alarms(NodeMetrics metrics, RaftGroupNode raft) {
         for (Alarm.Kind kind : Alarm.Kind.values()) {
             metrics.gauge(
                     Metric.valueOf("WALNUT_ALARMS_" + kind.name()),
-                    () -> group.health().alarms().active().stream()
+                    () -> raft.health().alarms().active().stream()
                             .filter(alarm -> alarm.kind() == kind)
                             .count());
         }
         metrics.series(Metric.WALNUT_ALARM_ACTIVE, () -> {
-            List<Alarm> active = group.health().alarms().active();
+            List<Alarm> active = raft.health().alarms().active();
             return Stream.concat(
-                            group.members().stream().map(Member::id),
+                            raft.members().stream().map(Member::id),
                             active.stream().map(Alarm::node))
                     .distinct()
                     .flatMap(member -> Stream.of(Alarm.Kind.values())
@@ -118,32 +117,31 @@ final class NodeGauges {
         });
     }
 
-    private static void storage(NodeMetrics metrics, RaftGroupNode group, RaftMetrics groupMetrics) {
+    private static void storage(NodeMetrics metrics, RaftGroupNode raft, RaftMetrics groupMetrics) {
         metrics.series(
                 Metric.WALNUT_DISK_SIZE_BYTES,
                 () -> groupMetrics.diskBytes().stream().map(Sample::of).toList());
-        metrics.gauge(Metric.WALNUT_DISK_FREE_BYTES, group.health()::freeDiskBytes);
+        metrics.gauge(Metric.WALNUT_DISK_FREE_BYTES, raft.health()::freeDiskBytes);
         metrics.gauge(
-                Metric.WALNUT_STORAGE_FULL, () -> group.health().storageFull().isPresent() ? 1 : 0);
-        metrics.gauge(
-                Metric.WALNUT_STORAGE_SLOW, () -> group.health().slowDisk().isPresent() ? 1 : 0);
-        metrics.gauge(Metric.WALNUT_WAL_DAMAGED_PLACES, group.storage()::damagedPlaces);
-        metrics.gauge(Metric.WALNUT_WAL_LOST_RANGES, group.storage()::lostRanges);
+                Metric.WALNUT_STORAGE_FULL, () -> raft.health().storageFull().isPresent() ? 1 : 0);
+        metrics.gauge(Metric.WALNUT_STORAGE_SLOW, () -> raft.health().slowDisk().isPresent() ? 1 : 0);
+        metrics.gauge(Metric.WALNUT_WAL_DAMAGED_PLACES, raft.storage()::damagedPlaces);
+        metrics.gauge(Metric.WALNUT_WAL_LOST_RANGES, raft.storage()::lostRanges);
         metrics.gauge(
                 Metric.WALNUT_WAL_LIVE_BYTES,
-                () -> group.storage().spaceUse().segments().liveBytes());
+                () -> raft.storage().spaceUse().segments().liveBytes());
         metrics.gauge(
                 Metric.WALNUT_WAL_DEAD_BYTES,
-                () -> group.storage().spaceUse().segments().deadBytes());
+                () -> raft.storage().spaceUse().segments().deadBytes());
         metrics.gauge(
                 Metric.WALNUT_WAL_PADDING_BYTES,
-                () -> group.storage().spaceUse().segments().paddingBytes());
+                () -> raft.storage().spaceUse().segments().paddingBytes());
         metrics.counter(
-                Metric.WALNUT_WAL_REWRITTEN_BYTES_TOTAL, () -> group.storage().rewrittenBytes());
+                Metric.WALNUT_WAL_REWRITTEN_BYTES_TOTAL, () -> raft.storage().rewrittenBytes());
         metrics.gauge(
                 Metric.WALNUT_WAL_REPAIRED_ENTRIES,
-                () -> group.storage().progress().repairedEntries());
-        metrics.gauge(Metric.WALNUT_RAFT_SNAPSHOT_INDEX, () -> group.status().snapshotIndex());
+                () -> raft.storage().progress().repairedEntries());
+        metrics.gauge(Metric.WALNUT_RAFT_SNAPSHOT_INDEX, () -> raft.status().snapshotIndex());
         metrics.series(
                 Metric.WALNUT_SNAPSHOT_PAUSE_SECONDS,
                 () -> groupMetrics.snapshotPause().stream()
@@ -151,17 +149,17 @@ final class NodeGauges {
                         .toList());
         metrics.gauge(
                 Metric.WALNUT_INDEX_FILES,
-                () -> group.logs().pages().state().batches().fileCount());
+                () -> raft.logs().pages().state().batches().fileCount());
         metrics.gauge(
                 Metric.WALNUT_INDEX_REPAIRED_FILES,
-                () -> group.logs().indexFiles().map(IndexMaintenance::repairs).orElse(0L));
+                () -> raft.logs().indexFiles().map(IndexMaintenance::repairs).orElse(0L));
         metrics.gauge(
                 Metric.WALNUT_STATE_BROKEN_INVARIANTS,
-                () -> group.logs().pages().state().violations().size());
-        metrics.gauge(Metric.WALNUT_STATE_VERSION, () -> group.logs().version());
+                () -> raft.logs().pages().state().violations().size());
+        metrics.gauge(Metric.WALNUT_STATE_VERSION, () -> raft.logs().version());
         metrics.gauge(
                 Metric.WALNUT_INDEX_SIZE_BYTES,
-                () -> group.logs()
+                () -> raft.logs()
                         .indexFiles()
                         .map(IndexMaintenance::bytesOnDisk)
                         .orElse(0L));

@@ -121,7 +121,7 @@ final class StorageCluster implements AutoCloseable {
 
     RaftGroupNode member(int n) {
         try {
-            Field group = Node.class.getDeclaredField("group");
+            Field group = Node.class.getDeclaredField("raft");
             group.setAccessible(true);
             return (RaftGroupNode) group.get(members.node(n));
         } catch (ReflectiveOperationException e) {

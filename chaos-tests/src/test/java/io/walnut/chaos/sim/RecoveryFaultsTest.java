@@ -78,7 +78,7 @@ class RecoveryFaultsTest {
     }
 
     private RaftGroupNode group(String node) {
-        return ((RatisMember) cluster.member(node).raft().orElseThrow()).group();
+        return ((RatisMember) cluster.member(node).raft().orElseThrow()).raft();
     }
 
     private boolean wasClosedCleanly(String node) throws IOException {

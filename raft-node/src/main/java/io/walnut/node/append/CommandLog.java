@@ -19,19 +19,19 @@ import org.jspecify.annotations.Nullable;
 
 /** Writes commands of the named logs to the Raft group, and decodes their results. It is the batcher's log. Thread-safe. */
 public final class CommandLog implements EntryLog<Result.AppendOutcome> {
-    private final RaftMember group;
+    private final RaftMember raft;
     private final LogView view;
     private final NodeMetrics metrics;
 
-    public CommandLog(RaftMember group, NodeMetrics metrics) {
-        this.group = group;
-        this.view = group.logs();
+    public CommandLog(RaftMember raft, NodeMetrics metrics) {
+        this.raft = raft;
+        this.view = raft.logs();
         this.metrics = metrics;
     }
 
     @Override
     public CompletableFuture<List<Result.AppendOutcome>> append(List<AppendItem> batches, @Nullable AppendTrace trace) {
-        Optional<ClusterClock.Time> time = group.clock().await();
+        Optional<ClusterClock.Time> time = raft.clock().await();
         if (time.isEmpty()) {
             return refuse(CommandRefusedException.Reason.NO_CLUSTER_TIME);
         }
@@ -40,7 +40,7 @@ public final class CommandLog implements EntryLog<Result.AppendOutcome> {
             return refuse(CommandRefusedException.Reason.UNSUPPORTED);
         }
         var timer = metrics.entry.time();
-        return group.stage(command.encodeInParts(), trace).thenApply(applied -> {
+        return raft.stage(command.encodeInParts(), trace).thenApply(applied -> {
             Result result = decode(applied);
             if (result instanceof Result.Rejected(Result.Rejection rejection)) {
                 return Collections.nCopies(batches.size(), new Result.NotAppended(rejection));
@@ -52,12 +52,12 @@ public final class CommandLog implements EntryLog<Result.AppendOutcome> {
 
     @Override
     public void sync() {
-        group.sync();
+        raft.sync();
     }
 
     @Override
     public boolean isStalled() {
-        return group.isStalled();
+        return raft.isStalled();
     }
 
     /**
@@ -66,7 +66,7 @@ public final class CommandLog implements EntryLog<Result.AppendOutcome> {
      */
     public CompletableFuture<Result> submit(Command command) {
         return isSupported(command)
-                ? group.submit(command.encode()).thenApply(CommandLog::decode)
+                ? raft.submit(command.encode()).thenApply(CommandLog::decode)
                 : refuse(CommandRefusedException.Reason.UNSUPPORTED);
     }
 

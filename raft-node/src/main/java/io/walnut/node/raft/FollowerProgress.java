@@ -13,7 +13,7 @@ import java.util.List;
 
 /** How far each follower is behind this member, while this member leads. Thread-safe. */
 public final class FollowerProgress {
-    private final RaftGroupNode group;
+    private final RaftGroupNode raft;
     private final CommitTimes commits = new CommitTimes();
 
     /**
@@ -25,24 +25,24 @@ public final class FollowerProgress {
      */
     public record FollowerLag(String id, boolean standby, boolean answers, long index, long entries, Duration time) {}
 
-    FollowerProgress(RaftGroupNode group) {
-        this.group = group;
+    FollowerProgress(RaftGroupNode raft) {
+        this.raft = raft;
     }
 
     /** Call this every second, also on a follower, which needs the times when it is elected. */
     void recordCommit() {
-        commits.record(System.nanoTime(), group.division().getRaftLog().getLastCommittedIndex());
+        commits.record(System.nanoTime(), raft.division().getRaftLog().getLastCommittedIndex());
     }
 
     /** Includes learners. Empty unless this member leads. */
     public List<FollowerLag> lags() {
-        List<String> standbys = group.members().stream()
+        List<String> standbys = raft.members().stream()
                 .filter(Member::isStandby)
                 .map(Member::id)
                 .toList();
-        RaftStatus status = group.status();
+        RaftStatus status = raft.status();
         List<FollowerLag> lags = new ArrayList<>();
-        for (MemberReading follower : FollowerFields.readings(group.division())) {
+        for (MemberReading follower : FollowerFields.readings(raft.division())) {
             // A new leader has no match index of a silent member, but has heard its commit index from the previous
             // leader.
             long index = follower.answers()
@@ -61,7 +61,7 @@ public final class FollowerProgress {
 
     /** Call this every second, from one thread. */
     void updateRetention(StandbyRetention retention) {
-        RaftStatus status = group.status();
+        RaftStatus status = raft.status();
         retention.poll(
                 lags().stream()
                         .filter(FollowerLag::standby)
@@ -70,7 +70,7 @@ public final class FollowerProgress {
                 new StandbyRetention.LeaderLog(
                         status.firstIndex(),
                         status.snapshotIndex(),
-                        group.health().freeDiskBytes(),
-                        group.walSize().map(WalSize::unneededBytes).orElse(0L)));
+                        raft.health().freeDiskBytes(),
+                        raft.walSize().map(WalSize::unneededBytes).orElse(0L)));
     }
 }

@@ -37,7 +37,7 @@ public final class RaftDirectories {
             checkTakeover(options, existing, groups);
         }
         for (UUID existing : groups) {
-            // Ratis would start every group that it finds.
+            // Ratis would start every Raft group that it finds.
             if (!existing.equals(options.groupId())) {
                 throw refusal(options, existing);
             }

@@ -73,7 +73,7 @@ public final class RaftGroupStorage implements StateStorage {
     /**
      * Creates the storage without opening it.
      *
-     * @param directory the directory of the group
+     * @param directory the directory of the Raft group
      * @param onLogInstalled the last step of {@link #open}; it may throw to refuse the start
      */
     public RaftGroupStorage(

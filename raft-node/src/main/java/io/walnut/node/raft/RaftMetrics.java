@@ -30,17 +30,17 @@ public final class RaftMetrics {
         void leads(long term, String leader);
     }
 
-    private final RaftGroupNode group;
+    private final RaftGroupNode raft;
     private final NonBlockingDiskValue<Long> diskBytes = new NonBlockingDiskValue<>(this::readDiskBytes);
     private final NonBlockingDiskValue<StoredSnapshot> snapshot = new NonBlockingDiskValue<>(this::readSnapshot);
 
-    public RaftMetrics(RaftGroupNode group) {
-        this.group = group;
+    public RaftMetrics(RaftGroupNode raft) {
+        this.raft = raft;
     }
 
     /** Empty unless this member leads. */
     public List<Follower> followers() {
-        return group.progress().lags().stream()
+        return raft.progress().lags().stream()
                 .map(lag -> new Follower(lag.id(), lag.answers(), lag.entries()))
                 .toList();
     }
@@ -56,12 +56,12 @@ public final class RaftMetrics {
 
     /** Returns for how long the last snapshot held up applying, if one has been taken since the start. */
     public Optional<Duration> snapshotPause() {
-        return ((WalnutStateMachine) group.division().getStateMachine()).snapshotPause();
+        return ((WalnutStateMachine) raft.division().getStateMachine()).snapshotPause();
     }
 
     /** Every leader begins its term with an entry, so a check after each applied entry finds all leaders that a majority follows. */
     public void onNewLeader(LeaderListener listener) {
-        DivisionInfo info = group.division().getInfo();
+        DivisionInfo info = raft.division().getInfo();
         AtomicLong reported = new AtomicLong(-1);
         LongConsumer check = _ -> {
             long term = info.getCurrentTerm();
@@ -71,18 +71,18 @@ public final class RaftMetrics {
                 listener.leads(term, leader);
             }
         };
-        group.reads().addAppliedListener(check);
-        check.accept(group.reads().appliedIndex());
+        raft.reads().addAppliedListener(check);
+        check.accept(raft.reads().appliedIndex());
     }
 
     private long readDiskBytes() throws IOException {
         Path directory =
-                group.division().getRaftStorage().getStorageDir().getRoot().toPath();
+                raft.division().getRaftStorage().getStorageDir().getRoot().toPath();
         return Files.getFileStore(directory).getTotalSpace();
     }
 
     private @Nullable StoredSnapshot readSnapshot() throws IOException {
-        SnapshotInfo latest = group.division().getStateMachine().getLatestSnapshot();
+        SnapshotInfo latest = raft.division().getStateMachine().getLatestSnapshot();
         if (latest == null) {
             return null;
         }

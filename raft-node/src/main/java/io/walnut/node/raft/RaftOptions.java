@@ -18,7 +18,7 @@ import java.util.UUID;
 import java.util.function.Consumer;
 
 /**
- * The options of a group member. Group id and limits must be the same for all members of a group.
+ * The options of a Raft group member. Group id and limits must be the same for all members of a group.
  *
  * @param nodeId the id of this member
  * @param groupId the identity of the group; the member refuses to start on the directory of another group

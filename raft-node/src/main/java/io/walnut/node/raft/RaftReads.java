@@ -63,7 +63,7 @@ public final class RaftReads {
     }
 
     /**
-     * Says why this member may be behind its group, as the predicate of a sentence about this node. Empty while it keeps up. A member
+     * Says why this member may be behind its Raft group, as the predicate of a sentence about this node. Empty while it keeps up. A member
      * that is behind should not answer requests for recent data.
      */
     public Optional<String> stale() {

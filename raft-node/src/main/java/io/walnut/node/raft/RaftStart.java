@@ -263,7 +263,7 @@ final class RaftStart {
         server.start();
     }
 
-    /** Compares the recovered log with what this member has acknowledged, before the member takes part in the group. */
+    /** Compares the recovered log with what this member has acknowledged, before the member takes part in the Raft group. */
     private void checkAcknowledgedEntries(RaftServer.Division division) throws IOException {
         WalRaftLog log = (WalRaftLog) division.getRaftLog();
         members.open(log.acknowledgedEntries());

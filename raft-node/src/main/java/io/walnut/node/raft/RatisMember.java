@@ -15,136 +15,136 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** The {@link RaftMember} of a real group. */
-public record RatisMember(RaftGroupNode group, Environment environment) implements RaftMember {
+/** The {@link RaftMember} of a real Raft group. */
+public record RatisMember(RaftGroupNode raft, Environment environment) implements RaftMember {
     @Override
     public LogView logs() {
-        return group.logs();
+        return raft.logs();
     }
 
     @Override
     public CompletableFuture<Applied> submit(ByteBuffer command) {
-        return group.writes().submit(command);
+        return raft.writes().submit(command);
     }
 
     @Override
     public CompletableFuture<Applied> stage(List<ByteBuffer> parts, @Nullable AppendTrace trace) {
-        return group.writes().stage(parts, trace);
+        return raft.writes().stage(parts, trace);
     }
 
     @Override
     public void sync() {
-        group.writes().sync();
+        raft.writes().sync();
     }
 
     @Override
     public ClusterClock clock() {
-        return group.writes().clock();
+        return raft.writes().clock();
     }
 
     @Override
     public CompletableFuture<Long> readBarrier() {
-        return group.reads().readBarrier();
+        return raft.reads().readBarrier();
     }
 
     @Override
     public Optional<String> stale() {
-        return group.reads().stale();
+        return raft.reads().stale();
     }
 
     @Override
     public long appliedIndex() {
-        return group.reads().appliedIndex();
+        return raft.reads().appliedIndex();
     }
 
     @Override
     public Optional<Long> expiryTimeMs() {
-        return group.expiryClock().nowMs();
+        return raft.expiryClock().nowMs();
     }
 
     @Override
     public boolean isReadyLeader() {
-        return group.isReadyLeader();
+        return raft.isReadyLeader();
     }
 
     @Override
     public boolean isStalled() {
-        return group.health().stalls().isStalled();
+        return raft.health().stalls().isStalled();
     }
 
     @Override
     public boolean hasSkippedEntries() {
-        return !group.membership().skipped().ranges().isEmpty();
+        return !raft.membership().skipped().ranges().isEmpty();
     }
 
     @Override
     public Optional<String> leader() {
-        return group.leader();
+        return raft.leader();
     }
 
     @Override
     public long term() {
-        return group.term();
+        return raft.term();
     }
 
     @Override
     public long previousTerm() {
-        return group.membershipChanges().previousTerm();
+        return raft.membershipChanges().previousTerm();
     }
 
     @Override
     public List<Member> members() {
-        return group.members();
+        return raft.members();
     }
 
     @Override
     public Map<String, FollowerFields> followers() {
-        return group.followers();
+        return raft.followers();
     }
 
     @Override
     public String history() {
-        return group.membership().history();
+        return raft.membership().history();
     }
 
     @Override
     public String historyInLog() {
-        return group.membership().historyInLog();
+        return raft.membership().historyInLog();
     }
 
     @Override
     public UpgradeSchedule upgradeSchedule() {
-        return group.membershipChanges().upgradeSchedule();
+        return raft.membershipChanges().upgradeSchedule();
     }
 
     @Override
     public void replaceUpgradeSchedule(UpgradeSchedule expected, UpgradeSchedule next)
             throws SubmitException, InterruptedException {
-        group.membershipChanges().replaceUpgradeSchedule(expected, next);
+        raft.membershipChanges().replaceUpgradeSchedule(expected, next);
     }
 
     @Override
     public Optional<String> storageFull() {
-        return group.health().storageFull();
+        return raft.health().storageFull();
     }
 
     @Override
     public long freeDiskBytes() {
-        return group.health().freeDiskBytes();
+        return raft.health().freeDiskBytes();
     }
 
     @Override
     public void reportHeap(long limitBytes, boolean nearlyFull) {
-        group.health().reportHeap(limitBytes, nearlyFull);
+        raft.health().reportHeap(limitBytes, nearlyFull);
     }
 
     @Override
     public void reportArchive(boolean unavailable, boolean damaged, boolean shared) {
-        group.health().reportArchive(unavailable, damaged, shared);
+        raft.health().reportArchive(unavailable, damaged, shared);
     }
 
     @Override
     public boolean isShortOfSpace() {
-        return group.isShortOfSpace();
+        return raft.isShortOfSpace();
     }
 }

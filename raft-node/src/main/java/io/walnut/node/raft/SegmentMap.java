@@ -27,8 +27,8 @@ public record SegmentMap(long startLsn, long neededLsn, long endLsn, List<Piece>
     public record Piece(Kind kind, long fromLsn, long toLsn, long bytes, int files) {}
 
     /** Takes the lock of the WAL, and thus blocks while the disk hangs. */
-    public static SegmentMap of(RaftGroupNode group) {
-        WalRaftLog log = (WalRaftLog) group.division().getRaftLog();
+    public static SegmentMap of(RaftGroupNode raft) {
+        WalRaftLog log = (WalRaftLog) raft.division().getRaftLog();
         Wal wal = log.wal();
         List<Piece> pieces = new ArrayList<>();
         for (SealedFiles.Part part : wal.sealedFiles().parts()) {
@@ -39,7 +39,7 @@ public record SegmentMap(long startLsn, long neededLsn, long endLsn, List<Piece>
         long activeFrom = pieces.isEmpty() ? stats.startLsn() : pieces.getLast().toLsn();
         pieces.add(new Piece(
                 Kind.ACTIVE, Math.min(activeFrom, stats.endLsn()), stats.endLsn(), stats.activeSegmentBytes(), 1));
-        long needed = Math.clamp(group.logs().pages().state().batches().neededLsn(), stats.startLsn(), stats.endLsn());
+        long needed = Math.clamp(raft.logs().pages().state().batches().neededLsn(), stats.startLsn(), stats.endLsn());
         return new SegmentMap(stats.startLsn(), needed, stats.endLsn(), pieces);
     }
 

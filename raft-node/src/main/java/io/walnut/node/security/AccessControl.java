@@ -391,7 +391,7 @@ public final class AccessControl implements AutoCloseable {
     }
 
     /**
-     * Takes the ids of the members from the running group instead of the configuration.
+     * Takes the ids of the members from the running Raft group instead of the configuration.
      *
      * @param mayHaveJoined accepts further nodes that may connect with their certificate. The group must check their requests
      */

@@ -92,7 +92,7 @@ public final class ArchiveAdmin implements AutoCloseable {
 
     /** Returns this cluster's own folder, followed by those of other clusters in which it still needs packs. */
     public List<Folder> folders() {
-        String own = member.group().history();
+        String own = member.raft().history();
         Map<String, HeapUsage.Amount> sizes = new LinkedHashMap<>(Map.of(own, new HeapUsage.Amount(0, 0)));
         sizes.putAll(index().neededByHistory());
         List<Folder> folders = new ArrayList<>();
@@ -156,10 +156,10 @@ public final class ArchiveAdmin implements AutoCloseable {
     }
 
     private void scrubAll() throws IOException {
-        if (member.group().leader().isEmpty() && index().packCount() > 0) {
+        if (member.raft().leader().isEmpty() && index().packCount() > 0) {
             throw new IOException("there is no leader to verify the packs; try again, or use --local");
         }
-        boolean leads = member.group().isReadyLeader();
+        boolean leads = member.raft().isReadyLeader();
         if (position.idleMs() > LONGEST_BREAK.toMillis()) {
             position.moveTo(PackId.NONE);
         }

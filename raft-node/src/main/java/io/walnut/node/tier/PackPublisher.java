@@ -96,7 +96,7 @@ final class PackPublisher {
 
     private void prepare(TierMember.Round round) throws IOException {
         if (lastCommitFailed) {
-            // While the group cannot commit, each upload would become a stray pack that cannot be deleted either.
+            // While the Raft group cannot commit, each upload would become a stray pack that cannot be deleted either.
             lineages.confirmLeadership(round);
             lastCommitFailed = false;
         }

@@ -21,7 +21,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeoutException;
 
 /** Connects tiered storage to this node's member of the Raft group. */
-record RaftTierMember(RaftMember group, RaftLeader leader, TopicTrims trims, NodeConfig config) implements TierMember {
+record RaftTierMember(RaftMember raft, RaftLeader leader, TopicTrims trims, NodeConfig config) implements TierMember {
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
     /** Appends are refused when less than one segment is free. */
@@ -29,19 +29,19 @@ record RaftTierMember(RaftMember group, RaftLeader leader, TopicTrims trims, Nod
 
     /** Returns empty unless this member leads a cluster that can have archived records. */
     Optional<Round> round() {
-        if (!group.isReadyLeader() || !state().supports(StateVersion.ARCHIVE)) {
+        if (!raft.isReadyLeader() || !state().supports(StateVersion.ARCHIVE)) {
             return Optional.empty();
         }
-        String history = group.history();
-        return group.clock()
+        String history = raft.history();
+        return raft.clock()
                 .now()
                 .filter(_ -> !history.isEmpty())
-                .map(now -> new Round(history, group.term(), now.earliestMs()));
+                .map(now -> new Round(history, raft.term(), now.earliestMs()));
     }
 
     @Override
     public long nowMs() {
-        return group.clock()
+        return raft.clock()
                 .now()
                 .orElseThrow(() -> new CompletionException(new IOException("the time of the cluster is unknown")))
                 .earliestMs();
@@ -49,17 +49,17 @@ record RaftTierMember(RaftMember group, RaftLeader leader, TopicTrims trims, Nod
 
     @Override
     public Environment environment() {
-        return group.environment();
+        return raft.environment();
     }
 
     @Override
     public LogStateMachine state() {
-        return group.logs().pages().state();
+        return raft.logs().pages().state();
     }
 
     @Override
     public ByteBuffer readCommand(long lsn) throws IOException {
-        return group.logs().readCommand(lsn);
+        return raft.logs().readCommand(lsn);
     }
 
     @Override
@@ -85,12 +85,12 @@ record RaftTierMember(RaftMember group, RaftLeader leader, TopicTrims trims, Nod
     @Override
     public List<String> votersInDirectory() {
         return usesDirectory()
-                ? group.members().stream().filter(Member::votes).map(Member::id).toList()
+                ? raft.members().stream().filter(Member::votes).map(Member::id).toList()
                 : List.of();
     }
 
     boolean isStandby() {
-        return group.members().stream()
+        return raft.members().stream()
                 .anyMatch(each -> each.isStandby() && each.id().equals(config.nodeId()));
     }
 
@@ -100,8 +100,8 @@ record RaftTierMember(RaftMember group, RaftLeader leader, TopicTrims trims, Nod
 
     @Override
     public boolean isShortOfSpace() {
-        return group.freeDiskBytes() < LOW_SEGMENTS * config.segmentBytes()
-                || group.followers().values().stream().anyMatch(FollowerFields::storageFull);
+        return raft.freeDiskBytes() < LOW_SEGMENTS * config.segmentBytes()
+                || raft.followers().values().stream().anyMatch(FollowerFields::storageFull);
     }
 
     @Override

@@ -79,10 +79,10 @@ public final class TieredStorage implements AutoCloseable {
         return admin;
     }
 
-    /** Starts the threads. Returns what stops them, which must happen before the group is closed. */
+    /** Starts the threads. Returns what stops them, which must happen before the Raft group is closed. */
     public AutoCloseable start(
-            RaftMember group, RaftLeader leader, TopicTrims trims, NodeMetrics metrics, Path groupDirectory) {
-        var member = new RaftTierMember(group, leader, trims, config);
+            RaftMember raft, RaftLeader leader, TopicTrims trims, NodeMetrics metrics, Path groupDirectory) {
+        var member = new RaftTierMember(raft, leader, trims, config);
         Supplier<ArchiveIndex> index = () -> member.state().archive();
         Duration interval = config.tier().interval();
         Optional<TierLeader> work = store.map(packs -> new TierLeader(
@@ -99,7 +99,7 @@ public final class TieredStorage implements AutoCloseable {
             admin = work.map(tasks -> new ArchiveAdmin(member, problems, scrubber, tasks));
             damagedPacks.load();
             if (member.usesDirectory()) {
-                new PeriodicTask("announce this member", () -> announce(group, packs))
+                new PeriodicTask("announce this member", () -> announce(raft, packs))
                         .repeat(environment, threads, Duration.ZERO, () -> interval);
             }
             long startNanos = environment.nanoTime();
@@ -108,7 +108,7 @@ public final class TieredStorage implements AutoCloseable {
                             () -> scrub(
                                     scrubber,
                                     TimeUnit.NANOSECONDS.toMillis(environment.nanoTime() - startNanos),
-                                    group.isReadyLeader()))
+                                    raft.isReadyLeader()))
                     .repeat(environment, threads, interval, () -> interval);
         });
         startGate(member, groupDirectory);
@@ -120,12 +120,12 @@ public final class TieredStorage implements AutoCloseable {
         metrics.gauge(
                 Metric.WALNUT_TIER_INHERITED_PACKS,
                 () -> index.get().neededByHistory().entrySet().stream()
-                        .filter(folder -> !folder.getKey().equals(group.historyInLog()))
+                        .filter(folder -> !folder.getKey().equals(raft.historyInLog()))
                         .mapToLong(folder -> folder.getValue().count())
                         .sum());
         metrics.gauge(
                 Metric.WALNUT_TIER_BACKLOG_BYTES,
-                () -> work.filter(_ -> group.isReadyLeader())
+                () -> work.filter(_ -> raft.isReadyLeader())
                         .map(TierLeader::backlogBytes)
                         .orElse(0L));
         metrics.counter(
@@ -146,7 +146,7 @@ public final class TieredStorage implements AutoCloseable {
         long sweptMs = member.state().archive().barred().equals(PackId.NONE) ? 0 : environment.millis();
         var started = new StandbyGate(groupDirectory, store, config.tier(), member::isStandby, sweptMs);
         gate = Optional.of(started);
-        member.group().logs().applyPacksOnlyIf(started::mayApply);
+        member.raft().logs().applyPacksOnlyIf(started::mayApply);
         new PeriodicTask("confirm packs", () -> {
                     started.pause(environment);
                     attempt(
@@ -188,9 +188,9 @@ public final class TieredStorage implements AutoCloseable {
         }
     }
 
-    private void announce(RaftMember group, PackStore packs) {
-        String history = group.history();
-        if (!history.isEmpty() && group.members().size() > 1) {
+    private void announce(RaftMember raft, PackStore packs) {
+        String history = raft.history();
+        if (!history.isEmpty() && raft.members().size() > 1) {
             attempt("write to the directory", () -> packs.announce(history, config.nodeId()));
         }
     }
@@ -227,8 +227,8 @@ public final class TieredStorage implements AutoCloseable {
                 store.isPresent()
                         ? store.get().hanging(config.tier().readTimeout().multipliedBy(HANG_TIMEOUTS))
                         : missingLocation(member, index));
-        logInherited(index, member.group().history());
-        member.group()
+        logInherited(index, member.raft().history());
+        member.raft()
                 .reportArchive(
                         problems.isUnavailable(),
                         problems.hasDamage(),

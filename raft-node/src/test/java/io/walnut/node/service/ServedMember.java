@@ -43,7 +43,7 @@ public final class ServedMember implements AutoCloseable {
             Environment.system());
 
     private final NodeConfig config;
-    final RaftGroupNode group;
+    final RaftGroupNode raft;
     public final RaftReplica replica;
     public final RaftLeader leader;
     public final NodeService service;
@@ -62,15 +62,15 @@ public final class ServedMember implements AutoCloseable {
                         "cluster.peers",
                         options.nodeId() + "=127.0.0.1:7421:7420"));
         var metrics = new NodeMetrics();
-        group = RaftGroupNode.start(options, failure -> {
+        raft = RaftGroupNode.start(options, failure -> {
             throw new AssertionError(failure);
         });
         replica = new RaftReplica(
-                new RatisMember(group, Environment.system()),
+                new RatisMember(raft, Environment.system()),
                 options.nodeId(),
                 config.dataDir().resolve("keys"));
         leader = new RaftLeader(
-                new RatisMember(group, Environment.system()),
+                new RatisMember(raft, Environment.system()),
                 replica,
                 config,
                 Runtime.getRuntime().maxMemory(),
@@ -106,7 +106,7 @@ public final class ServedMember implements AutoCloseable {
     }
 
     public ServedMember awaitLeading() {
-        await("the member leads", () -> group.isReadyLeader() && replica.stale().isEmpty());
+        await("the member leads", () -> raft.isReadyLeader() && replica.stale().isEmpty());
         return this;
     }
 
@@ -142,6 +142,6 @@ public final class ServedMember implements AutoCloseable {
         service.close();
         leader.close();
         replica.close();
-        group.close();
+        raft.close();
     }
 }

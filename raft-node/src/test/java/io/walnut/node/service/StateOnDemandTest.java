@@ -62,9 +62,9 @@ class StateOnDemandTest {
         await(
                 "a leader hears both followers",
                 () -> members.stream()
-                        .anyMatch(member -> member.group.followers().size() == 2));
+                        .anyMatch(member -> member.raft.followers().size() == 2));
         ServedMember first = members.stream()
-                .filter(member -> member.group.isReadyLeader())
+                .filter(member -> member.raft.isReadyLeader())
                 .findAny()
                 .orElseThrow();
         first.leader.submit(new Command.Upgrade(2)).join(); // as release 0.2.0 has left it
@@ -72,7 +72,7 @@ class StateOnDemandTest {
         RaftOptions follower = options.get(other);
 
         members.remove(other).close();
-        await("the leader misses a follower", () -> first.group.followers().size() == 1);
+        await("the leader misses a follower", () -> first.raft.followers().size() == 1);
         assertThatThrownBy(() -> first.leader.requireStateVersion(3))
                 .hasFieldOrPropertyWithValue("code", Code.UNAVAILABLE)
                 .hasMessageContaining("node " + follower.nodeId() + " has not reported");
@@ -90,7 +90,7 @@ class StateOnDemandTest {
                                         .build())
                                 .build()
                         : answer)))));
-        await("the follower is back", () -> first.group.followers().size() == 2);
+        await("the follower is back", () -> first.raft.followers().size() == 2);
         assertThatThrownBy(() -> first.leader.requireStateVersion(3))
                 .hasFieldOrPropertyWithValue("code", Code.REFUSED)
                 .hasMessageContaining("node " + follower.nodeId() + " runs an older release");
@@ -99,7 +99,7 @@ class StateOnDemandTest {
         old.set(false);
         await(
                 "the follower is upgraded",
-                () -> first.group.followers().values().stream().allMatch(fields -> fields.stateVersion() > 2));
+                () -> first.raft.followers().values().stream().allMatch(fields -> fields.stateVersion() > 2));
         first.leader.requireStateVersion(3);
         assertThat(first.replica.stateVersion()).isEqualTo(3);
         assertThatThrownBy(() -> first.leader.requireStateVersion(4)).hasMessageContaining("walnut upgrade finalize");
@@ -107,14 +107,14 @@ class StateOnDemandTest {
         old.set(true);
         await(
                 "the follower is rolled back",
-                () -> first.group.followers().values().stream().anyMatch(fields -> fields.stateVersion() == 2));
+                () -> first.raft.followers().values().stream().anyMatch(fields -> fields.stateVersion() == 2));
         for (int i = 0; i < 20; i++) {
             var _ = first.leader.create("log" + i, Map.of(), false).join();
         }
-        assertThat(members.getLast().group.logs().size())
+        assertThat(members.getLast().raft.logs().size())
                 .as("it gets no entries")
                 .isZero();
         old.set(false);
-        await("it catches up", () -> members.getLast().group.logs().size() == 20);
+        await("it catches up", () -> members.getLast().raft.logs().size() == 20);
     }
 }

@@ -41,8 +41,8 @@ class StateVersionsTest {
         List<RaftOptions> options = ServedMember.options(directory, 3);
         try (var first = new ServedMember(options.get(0));
                 var second = new ServedMember(options.get(1))) {
-            await("a leader", () -> first.group.isReadyLeader() || second.group.isReadyLeader());
-            ServedMember leading = first.group.isReadyLeader() ? first : second;
+            await("a leader", () -> first.raft.isReadyLeader() || second.raft.isReadyLeader());
+            ServedMember leading = first.raft.isReadyLeader() ? first : second;
 
             var _ = leading.leader.create("log", Map.of(), false).join();
 

@@ -120,7 +120,7 @@ class TransactionOperationsTest {
 
     @Test
     void readersStopAtTheStableOffsetUntilTheCommitEvenAfterARestart() throws Exception {
-        member.group.takeSnapshot();
+        member.raft.takeSnapshot();
         member.close();
         member = new ServedMember(options).awaitLeading();
         ReadOperations reads = member.service.reads();
@@ -233,7 +233,7 @@ class TransactionOperationsTest {
         assertThat(member.log("log").endOffset()).isEqualTo(4);
         assertThat(member.service.logs().recordCount(member.log("log"))).isEqualTo(2);
         var all = new RecordHash.Position("", 0);
-        assertThat(RecordHash.of(member.group.logs().pages(), Long.MAX_VALUE, all, all, 1 << 20, false)
+        assertThat(RecordHash.of(member.raft.logs().pages(), Long.MAX_VALUE, all, all, 1 << 20, false)
                         .records())
                 .isEqualTo(2);
     }
@@ -243,7 +243,7 @@ class TransactionOperationsTest {
         member.leader.freeSpace().groupFull("the disks are full");
         InstantSource later = InstantSource.offset(InstantSource.system(), Duration.ofMinutes(2));
         try (var _ = new RetentionScheduler(
-                member.group.logs().pages(),
+                member.raft.logs().pages(),
                 member.replica.hiddenValues(),
                 () -> true,
                 member.leader::submit,

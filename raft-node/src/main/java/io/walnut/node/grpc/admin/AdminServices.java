@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Lists the services for operators. Their handlers run in virtual threads and may block. */
 public record AdminServices(
-        RaftGroupNode group,
+        RaftGroupNode raft,
         NodeConfig config,
         ImportOperations imports,
         RestoreOperations restores,
@@ -32,19 +32,19 @@ public record AdminServices(
         implements GrpcServer.Cluster {
     @Override
     public Optional<String> clientAddress(String nodeId) {
-        return group.membership().clientAddress(nodeId);
+        return raft.membership().clientAddress(nodeId);
     }
 
     @Override
     public List<BindableService> services(GrpcErrors errors, NodeMetrics metrics) {
         return List.of(
-                new AlarmService(group, errors),
+                new AlarmService(raft, errors),
                 new ImportService(imports, queues, config, errors),
                 new RecoveryService(restores, errors),
-                new SnapshotService(group, tierStore, config, errors),
-                new HashService(group, errors),
-                new MemberService(group, errors),
-                new StorageService(group, archive, errors),
+                new SnapshotService(raft, tierStore, config, errors),
+                new HashService(raft, errors),
+                new MemberService(raft, errors),
+                new StorageService(raft, archive, errors),
                 new UpgradeService(finalizer, errors),
                 new SupportService(new NodeReport(config, metrics), activity, errors));
     }

@@ -15,11 +15,11 @@ import java.util.List;
 
 /** Lists and clears alarms. */
 final class AlarmService extends AlarmServiceGrpc.AlarmServiceImplBase {
-    private final RaftGroupNode group;
+    private final RaftGroupNode raft;
     private final GrpcErrors errors;
 
-    AlarmService(RaftGroupNode group, GrpcErrors errors) {
-        this.group = group;
+    AlarmService(RaftGroupNode raft, GrpcErrors errors) {
+        this.raft = raft;
         this.errors = errors;
     }
 
@@ -34,17 +34,17 @@ final class AlarmService extends AlarmServiceGrpc.AlarmServiceImplBase {
             Alarm.Kind kind = Alarm.Kind.named(request.getKind())
                     .orElseThrow(() -> ServiceException.invalid("found the alarm '" + Printable.of(request.getKind())
                             + "', expected one of " + List.of(Alarm.Kind.values())));
-            if (!group.isReadyLeader()) {
-                throw ServiceException.notLeader(group.status().nodeId(), group.leader());
+            if (!raft.isReadyLeader()) {
+                throw ServiceException.notLeader(raft.status().nodeId(), raft.leader());
             }
-            group.health().alarms().clear(request.getNodeId(), kind);
+            raft.health().alarms().clear(request.getNodeId(), kind);
             return list();
         });
     }
 
     private AlarmList list() {
         AlarmList.Builder list = AlarmList.newBuilder();
-        for (Alarm alarm : group.health().alarms().all()) {
+        for (Alarm alarm : raft.health().alarms().all()) {
             list.addAlarms(AlarmInfo.newBuilder()
                     .setNodeId(alarm.node())
                     .setKind(alarm.kind().toString())

@@ -18,11 +18,11 @@ import java.util.concurrent.ExecutionException;
 final class HashService extends HashServiceGrpc.HashServiceImplBase {
     private static final int MOST_BYTES = 256 << 20;
 
-    private final RaftGroupNode group;
+    private final RaftGroupNode raft;
     private final GrpcErrors errors;
 
-    HashService(RaftGroupNode group, GrpcErrors errors) {
-        this.group = group;
+    HashService(RaftGroupNode raft, GrpcErrors errors) {
+        this.raft = raft;
         this.errors = errors;
     }
 
@@ -32,11 +32,11 @@ final class HashService extends HashServiceGrpc.HashServiceImplBase {
     }
 
     private HashResponse hashOf(HashRequest request) throws ServiceException, ExecutionException, InterruptedException {
-        long applied = group.reads().readBarrier().get(); // the barrier limits the time
+        long applied = raft.reads().readBarrier().get(); // the barrier limits the time
         long index = request.hasIndex() ? request.getIndex() : applied;
         try {
             RecordHash.Sum sum = RecordHash.of(
-                    group.logs().pages(),
+                    raft.logs().pages(),
                     index,
                     position(request.getFrom()),
                     position(request.getTo()),

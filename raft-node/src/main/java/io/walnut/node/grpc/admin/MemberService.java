@@ -18,7 +18,7 @@ import io.walnut.protocol.admin.v1.MembersResponse;
 import io.walnut.protocol.admin.v1.TransferLeaderRequest;
 import java.util.List;
 
-/** Passes membership changes from operators to the group. */
+/** Passes membership changes from operators to the Raft group. */
 final class MemberService extends MemberServiceGrpc.MemberServiceImplBase {
     private static final int LONGEST_ADDRESS = 300;
 
@@ -30,9 +30,9 @@ final class MemberService extends MemberServiceGrpc.MemberServiceImplBase {
         List<Member> run() throws ServiceException, ChangeRefusedException, SubmitException, InterruptedException;
     }
 
-    MemberService(RaftGroupNode group, GrpcErrors errors) {
-        this.nodeId = group.status().nodeId();
-        this.changes = group.membershipChanges();
+    MemberService(RaftGroupNode raft, GrpcErrors errors) {
+        this.nodeId = raft.status().nodeId();
+        this.changes = raft.membershipChanges();
         this.errors = errors;
     }
 

@@ -38,14 +38,14 @@ import org.jspecify.annotations.Nullable;
 final class SnapshotService extends SnapshotServiceGrpc.SnapshotServiceImplBase {
     private static final int PACK_PART_BYTES = 2 << 20;
 
-    private final RaftGroupNode group;
+    private final RaftGroupNode raft;
     private final @Nullable ObjectStore tierStore;
     private final NodeConfig config;
     private final GrpcErrors errors;
 
-    SnapshotService(RaftGroupNode group, @Nullable ObjectStore tierStore, NodeConfig config, GrpcErrors errors) {
+    SnapshotService(RaftGroupNode raft, @Nullable ObjectStore tierStore, NodeConfig config, GrpcErrors errors) {
         this.tierStore = tierStore;
-        this.group = group;
+        this.raft = raft;
         this.config = config;
         this.errors = errors;
     }
@@ -53,7 +53,7 @@ final class SnapshotService extends SnapshotServiceGrpc.SnapshotServiceImplBase 
     @Override
     public void takeSnapshot(TakeSnapshotRequest request, StreamObserver<TakeSnapshotResponse> client) {
         answer(client, () -> {
-            long index = group.takeSnapshot();
+            long index = raft.takeSnapshot();
             if (index < 0) {
                 throw new IOException("it has applied no entry yet");
             }
@@ -66,9 +66,9 @@ final class SnapshotService extends SnapshotServiceGrpc.SnapshotServiceImplBase 
         answer(client, () -> {
             long completeMs = request.getAllowStale() ? 0 : System.currentTimeMillis();
             if (!request.getAllowStale()) {
-                group.reads().readBarrier().get(1, TimeUnit.MINUTES);
+                raft.reads().readBarrier().get(1, TimeUnit.MINUTES);
             }
-            HeldSnapshots.Held held = group.snapshots().hold(request.getHold());
+            HeldSnapshots.Held held = raft.snapshots().hold(request.getHold());
             var response = HoldSnapshotResponse.newBuilder()
                     .setClusterId(config.clusterId())
                     .setNodeId(config.nodeId())
@@ -94,7 +94,7 @@ final class SnapshotService extends SnapshotServiceGrpc.SnapshotServiceImplBase 
     @Override
     public void readSnapshot(ReadSnapshotRequest request, StreamObserver<ReadSnapshotResponse> client) {
         answer(client, () -> {
-            HeldSnapshots.Held held = group.snapshots()
+            HeldSnapshots.Held held = raft.snapshots()
                     .held()
                     .use(request.getHold())
                     .orElseThrow(() -> ServiceException.refused(
@@ -126,7 +126,7 @@ final class SnapshotService extends SnapshotServiceGrpc.SnapshotServiceImplBase 
     private ReadPackResponse readPack(PackId id, int position) throws ServiceException {
         ReadPackResponse released =
                 ReadPackResponse.newBuilder().setReleased(true).build();
-        PackUsage usage = group.logs().pages().state().archive().pack(id).orElse(null);
+        PackUsage usage = raft.logs().pages().state().archive().pack(id).orElse(null);
         if (usage == null) {
             return released;
         }
@@ -156,9 +156,9 @@ final class SnapshotService extends SnapshotServiceGrpc.SnapshotServiceImplBase 
     public void releaseSnapshot(ReleaseSnapshotRequest request, StreamObserver<ReleaseSnapshotResponse> client) {
         answer(client, () -> {
             if (request.getDamaged()) {
-                group.snapshots().suspect();
+                raft.snapshots().suspect();
             }
-            group.snapshots().held().release(request.getHold());
+            raft.snapshots().held().release(request.getHold());
             return ReleaseSnapshotResponse.getDefaultInstance();
         });
     }

@@ -18,13 +18,13 @@ import java.util.Optional;
 
 /** Scrubs and cleans this node's files, and reports their damage and that of the archive. */
 final class StorageService extends StorageServiceGrpc.StorageServiceImplBase {
-    private final RaftGroupNode group;
+    private final RaftGroupNode raft;
     private final Optional<ArchiveAdmin> archive;
     private final GrpcErrors errors;
 
-    StorageService(RaftGroupNode group, Optional<ArchiveAdmin> archive, GrpcErrors errors) {
+    StorageService(RaftGroupNode raft, Optional<ArchiveAdmin> archive, GrpcErrors errors) {
         this.archive = archive;
-        this.group = group;
+        this.raft = raft;
         this.errors = errors;
     }
 
@@ -32,7 +32,7 @@ final class StorageService extends StorageServiceGrpc.StorageServiceImplBase {
     public void getStorage(StorageRequest request, StreamObserver<StorageReport> client) {
         errors.answer(client, () -> {
             StorageReport.Builder report = report();
-            for (StorageMaintenance.Place place : group.storage().places()) {
+            for (StorageMaintenance.Place place : raft.storage().places()) {
                 report.addPlacesBuilder()
                         .setFromIndex(place.entries().from())
                         .setToIndex(place.entries().to())
@@ -73,14 +73,14 @@ final class StorageService extends StorageServiceGrpc.StorageServiceImplBase {
         errors.answer(
                 client,
                 () -> begin(() -> {
-                    group.storage().scrub();
+                    raft.storage().scrub();
                     archive.filter(_ -> request.getArchive()).ifPresent(ArchiveAdmin::scrub);
                 }));
     }
 
     @Override
     public void clean(StorageRequest request, StreamObserver<StorageReport> client) {
-        errors.answer(client, () -> begin(group.storage()::clean));
+        errors.answer(client, () -> begin(raft.storage()::clean));
     }
 
     @Override
@@ -96,7 +96,7 @@ final class StorageService extends StorageServiceGrpc.StorageServiceImplBase {
                 throw ServiceException.invalid(e.getMessage() + "; expected the places of a report");
             }
             return begin(() -> {
-                group.storage().acceptLoss(entries.build());
+                raft.storage().acceptLoss(entries.build());
                 archive.ifPresent(admin -> admin.acceptLoss(archived(request)));
             });
         });
@@ -129,11 +129,11 @@ final class StorageService extends StorageServiceGrpc.StorageServiceImplBase {
     }
 
     private StorageReport.Builder report() {
-        StorageMaintenance.Progress progress = group.storage().progress();
+        StorageMaintenance.Progress progress = raft.storage().progress();
         ArchiveAdmin.Progress packs =
                 archive.map(ArchiveAdmin::progress).orElse(new ArchiveAdmin.Progress(false, false, 0, ""));
         return StorageReport.newBuilder()
-                .setLeader(group.isReadyLeader())
+                .setLeader(raft.isReadyLeader())
                 .setRunId(progress.runId())
                 .setBusy(progress.busy() || packs.busy())
                 .setScrubbingArchive(packs.scrubbing())
@@ -141,6 +141,6 @@ final class StorageService extends StorageServiceGrpc.StorageServiceImplBase {
                 .setScrubbedBytes(progress.scrubbedBytes() + packs.scrubbedBytes())
                 .setRepairedEntries(progress.repairedEntries())
                 .setFreedBytes(progress.freedBytes())
-                .setDamagedPlaces(group.storage().damagedPlaces());
+                .setDamagedPlaces(raft.storage().damagedPlaces());
     }
 }

@@ -31,7 +31,7 @@ import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.server.protocol.TermIndex;
 
 /**
- * Turns a stopped embedded group into the first member of a cluster. The segments stay as they are; the log gets one more entry,
+ * Turns a stopped embedded Raft group into the first member of a cluster. The segments stay as they are; the log gets one more entry,
  * which names the members, and a snapshot that ends with it.
  *
  * <p>Meanwhile the directory has the name of {@link RaftGroupKind#PROMOTING}, on which nothing starts. Every step can be repeated, so

@@ -105,7 +105,7 @@ public final class RestoredMember implements AutoCloseable {
         return replicated.state().archive().neededPacks();
     }
 
-    /** Returns the history id of a cluster that has called {@link #adoptPacks}. The id of its group is new and random, so it can serve. */
+    /** Returns the history id of a cluster that has called {@link #adoptPacks}. The id of its Raft group is new and random, so it can serve. */
     public static String historyOf(UUID groupId) {
         return groupId.toString();
     }

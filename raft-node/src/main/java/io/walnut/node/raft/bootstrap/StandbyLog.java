@@ -100,7 +100,7 @@ final class StandbyLog implements AutoCloseable {
      * Links the snapshot, copies the later entries, and verifies and repairs the result. Files that may have more than the result are
      * linked into {@link #KEPT}, so the standby's directory may be deleted afterwards.
      *
-     * @param target the group directory of the member
+     * @param target the Raft group directory of the member
      */
     void copyTo(RestoredMember member, Path target, boolean allowDamage) throws IOException {
         // This directory holds the copies of the index files.

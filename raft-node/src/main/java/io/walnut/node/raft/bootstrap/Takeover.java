@@ -23,7 +23,7 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Turns a stopped standby into the only member of a new cluster. The new group is built beside the old one, from hard links, and is
+ * Turns a stopped standby into the only member of a new cluster. The new Raft group is built beside the old one, from hard links, and is
  * verified. One rename then decides the takeover:
  *
  * <pre>

@@ -3,7 +3,7 @@ package io.walnut.node.raft.entry;
 import java.util.regex.Pattern;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 
-/** The attribute with which a configuration entry lists the entries that the group skips. See ADR 54. */
+/** The attribute with which a configuration entry lists the entries that the Raft group skips. See ADR 54. */
 public final class SkipAttribute {
     public static final String NAME = "skipped";
 

@@ -85,7 +85,7 @@ public final class AlarmWatch {
             if (leader == null || leader.equals(nodeId)) {
                 board.updateOwn(health.troubles(), health.clock.millis());
             }
-        } catch (RuntimeException e) { // the group is being closed, or its role has just changed
+        } catch (RuntimeException e) { // the Raft group is being closed, or its role has just changed
             LOG.debug("cannot update the alarms; retrying", e);
         }
     }

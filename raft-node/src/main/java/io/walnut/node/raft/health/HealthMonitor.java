@@ -76,7 +76,7 @@ public final class HealthMonitor {
                 calls.endIfStalled();
             }
         } catch (RuntimeException e) {
-            // The group is being closed, or its role changed while the status was read.
+            // The Raft group is being closed, or its role changed while the status was read.
             LOG.debug("cannot read the status of this member; retrying", e);
         }
     }

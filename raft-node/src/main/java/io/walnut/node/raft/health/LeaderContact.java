@@ -5,7 +5,7 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Detects that this member no longer keeps up with its group. It keeps up while it knows a leader and applies the entries that
+ * Detects that this member no longer keeps up with its Raft group. It keeps up while it knows a leader and applies the entries that
  * the leader reports as committed. If it has not done so for longer than elections take, its applied state may be stale: it
  * receives nothing, or it receives heartbeats but cannot store the entries.
  *

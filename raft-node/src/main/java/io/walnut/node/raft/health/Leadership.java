@@ -80,7 +80,7 @@ public final class Leadership implements LeadershipPolicy.Handover {
         Thread thread = Thread.ofPlatform().daemon().name("leadership-transfer").unstarted(() -> {
             try {
                 transfer(TRANSFER_TIMEOUT, followers::contains);
-            } catch (RuntimeException e) { // the group is being closed, or its role has just changed
+            } catch (RuntimeException e) { // the Raft group is being closed, or its role has just changed
                 LOG.debug("{}: cannot transfer leadership", division.getId(), e);
             } finally {
                 transferring.set(false);

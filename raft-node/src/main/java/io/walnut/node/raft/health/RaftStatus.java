@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * @param matchIndexes on the leader, the last entry known to be durable on each other voter; otherwise empty
  * @param commitIndexes the highest known commit index of each member, including this one
  * @param troubles the problems that keep this member from working normally, each as a sentence without a full stop
- * @param healthy whether the group is running and the log is open; once false, it never becomes true again
+ * @param healthy whether the Raft group is running and the log is open; once false, it never becomes true again
  */
 public record RaftStatus(
         String nodeId,

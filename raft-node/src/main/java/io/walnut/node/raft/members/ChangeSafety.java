@@ -11,7 +11,7 @@ import java.util.stream.Collectors;
 /**
  * Decides whether a change of the members is safe.
  *
- * @param unhealthy why the group cannot rely on a member now, by id, as the predicate of a sentence
+ * @param unhealthy why the Raft group cannot rely on a member now, by id, as the predicate of a sentence
  * @param damaged members whose log has damaged places; they are also unhealthy
  */
 record ChangeSafety(Map<String, String> unhealthy, Set<String> damaged) {

@@ -3,7 +3,7 @@ package io.walnut.node.raft.members;
 import java.util.Locale;
 
 /**
- * A member of the group. Addresses are {@code host:port}.
+ * A member of the Raft group. Addresses are {@code host:port}.
  *
  * @param clientAddress empty if it is unknown
  * @param replaces the member that is to be removed as soon as this one votes, or empty

@@ -18,7 +18,7 @@ import org.apache.ratis.server.RaftConfiguration;
  * address, which Ratis does not use here, but copies into the first entry of every term. Unknown keys are ignored.
  *
  * @param index of the entry; -1 for the list in the configuration file
- * @param history a random id that distinguishes this group from others with the same cluster id; empty in entries of the first release
+ * @param history a random id that distinguishes this Raft group from others with the same cluster id; empty in entries of the first release
  * @param since the index of the first entry with that id
  * @param solitary whether the group is known never to have had a second member
  */

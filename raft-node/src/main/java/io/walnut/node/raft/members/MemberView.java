@@ -124,7 +124,7 @@ final class MemberView {
                         .toList();
     }
 
-    /** Whether this node, after the loss of its disk, would bootstrap a group without asking another node. */
+    /** Whether this node, after the loss of its disk, would bootstrap a Raft group without asking another node. */
     boolean bootstrapsAlone() {
         return !mustJoin && file.members().size() == 1;
     }

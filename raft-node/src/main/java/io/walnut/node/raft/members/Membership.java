@@ -31,7 +31,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Who belongs to the group, as this node knows it. Thread-safe.
+ * Who belongs to the Raft group, as this node knows it. Thread-safe.
  *
  * <p>Ratis needs the first members and the checks on requests before it creates the division. The division therefore arrives later,
  * through {@link #attach}. {@link #open} follows when the log is open, and {@link #start} when Ratis runs.

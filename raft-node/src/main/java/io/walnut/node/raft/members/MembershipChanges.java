@@ -169,7 +169,7 @@ public final class MembershipChanges {
         append(now.withUpgrade(next));
     }
 
-    /** Stores that the group skips all commands from an entry up to the end of the log. */
+    /** Stores that the Raft group skips all commands from an entry up to the end of the log. */
     public void skip(long first) throws SubmitException, InterruptedException {
         MemberList now = committed();
         if (now.skipped().find(first).isEmpty()) {

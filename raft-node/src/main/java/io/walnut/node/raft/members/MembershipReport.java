@@ -13,7 +13,7 @@ import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
  *
  * @param bootstrapped whether it knows of a committed entry
  * @param damaged whether its log has damaged places
- * @param problem why the group should not rely on it, or empty
+ * @param problem why the Raft group should not rely on it, or empty
  */
 record MembershipReport(RaftConfiguration configuration, boolean bootstrapped, boolean damaged, String problem) {
     static final String REQUEST = "members";

@@ -73,7 +73,7 @@ final class PeerDiscovery {
         return polled.await(2 * MemberPoll.TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
     }
 
-    /** Whether another node has shown that the group exists already. */
+    /** Whether another node has shown that the Raft group exists already. */
     boolean groupExists() {
         return bootstrapped || !refusedBy.isEmpty();
     }

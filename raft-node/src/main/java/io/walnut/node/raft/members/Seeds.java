@@ -6,7 +6,7 @@ import java.util.Map;
  * What the configuration file says about the members, besides their peer addresses.
  *
  * @param clientAddresses by id
- * @param joins whether this node may only join a group, and must not help to bootstrap one
+ * @param joins whether this node may only join a Raft group, and must not help to bootstrap one
  * @param override whether the file's addresses take precedence over those that a membership change has set
  */
 public record Seeds(Map<String, String> clientAddresses, boolean joins, boolean override) {

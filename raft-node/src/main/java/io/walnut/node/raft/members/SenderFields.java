@@ -6,7 +6,7 @@ import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnknownFieldSet;
 
 /**
- * What a leader or a candidate says about its group, in field numbers of the request's header that Ratis does not use. A missing
+ * What a leader or a candidate says about its Raft group, in field numbers of the request's header that Ratis does not use. A missing
  * field reads as empty, false or 0.
  *
  * @param history see {@link MemberList#history}

@@ -16,7 +16,7 @@ import org.apache.ratis.server.raftlog.LogProtoUtils;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 
 /**
- * The entries whose commands the group has decided not to apply. This is stored in the configuration entry, because a member can know that
+ * The entries whose commands the Raft group has decided not to apply. This is stored in the configuration entry, because a member can know that
  * entry before it applies the entries in front of it. See ADR 54.
  */
 public record SkippedEntries(List<Range> ranges) {

@@ -1,4 +1,4 @@
-/** Tracks and changes the members of the group, and applies the voting rules to requests. Start at {@code Membership}. */
+/** Tracks and changes the members of the Raft group, and applies the voting rules to requests. Start at {@code Membership}. */
 @NullMarked
 package io.walnut.node.raft.members;
 

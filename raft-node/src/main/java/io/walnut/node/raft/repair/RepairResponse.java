@@ -81,7 +81,7 @@ record RepairResponse(
 
     /** Refuses a member that is known to hold another history. */
     static void requireHistory(MemberStore store, String history) throws IOException {
-        // An empty member has only the id that it would give to a new group.
+        // An empty member has only the id that it would give to a new Raft group.
         // It must answer, or its leader sends no snapshot.
         String own = store.wal().endLsn() == 0 ? "" : store.history().get();
         if (!history.isEmpty() && !own.isEmpty() && !history.equals(own)) {

@@ -12,7 +12,7 @@ import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The files in a group's directory that hold entries, and are neither segments of its WAL nor links to them. */
+/** The files in a Raft group's directory that hold entries, and are neither segments of its WAL nor links to them. */
 record ReplacedSegments(Path group) {
     private static final Logger LOG = LoggerFactory.getLogger(ReplacedSegments.class);
 

@@ -79,7 +79,7 @@ public final class EntrySkipping implements SkipRule {
     /** Why this member, as the leader, has not decided yet. */
     private volatile String lastWait = "";
 
-    /** @param onFailure stops this member, whose state has turned out to differ from that of the group */
+    /** @param onFailure stops this member, whose state has turned out to differ from that of the Raft group */
     public EntrySkipping(
             Optional<SkipRequest> request,
             Path groupDirectory,

@@ -45,7 +45,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Stores a member's snapshots in its group directory:
+ * Stores a member's snapshots in its Raft group directory:
  *
  * <pre>
  *   snapshots/TERM-INDEX/image        the state ({@link SnapshotImage})

@@ -14,7 +14,7 @@ import org.apache.ratis.server.impl.LeaderSeam;
  * mark without waiting for a leader, and the mark proves to recovery that the entries before it were durable. Ratis would write
  * one for each commit, which doubles the syncs and messages of a single append. Thread-safe.
  *
- * <p>The first marks of a group and of a term are not delayed. A restarted member that finds none assumes that its group is new or has just been promoted, and counts the votes of members with an empty disk.
+ * <p>The first marks of a Raft group and of a term are not delayed. A restarted member that finds none assumes that its group is new or has just been promoted, and counts the votes of members with an empty disk.
  */
 final class CommitMarks {
     private static final Duration DELAY = Duration.ofMillis(100);

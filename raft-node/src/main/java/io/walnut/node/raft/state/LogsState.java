@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The named logs, as the replicated state of the group, with their index files in {@code index/} of the group's directory. */
+/** The named logs, as the replicated state of the Raft group, with their index files in {@code index/} of the group's directory. */
 public final class LogsState implements ReplicatedState, AutoCloseable {
     public static final String DIRECTORY = "index";
 

@@ -2,7 +2,7 @@ package io.walnut.node.raft.state;
 
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 
-/** Tells {@link WalnutStateMachine} which commands the group skips because one of them cannot be applied. See ADR 54. */
+/** Tells {@link WalnutStateMachine} which commands the Raft group skips because one of them cannot be applied. See ADR 54. */
 public interface SkipRule {
     /** Completes an error message that ends with "see". */
     String RUNBOOK = "'An entry cannot be applied' in docs/operate/runbooks.md";

@@ -70,7 +70,7 @@ final class LogStart {
                     "the log begins at " + start + ", but the last snapshot ends at " + lastIndexInSnapshot);
         }
         // Some entries before the snapshot stay visible, for followers that were away briefly.
-        // A promoted group hides entry 0, so an empty member gets a snapshot: all promoted records or none.
+        // A promoted Raft group hides entry 0, so an empty member gets a snapshot: all promoted records or none.
         long preserved = RaftGroupKind.of(groupId.getUuid()) == RaftGroupKind.PROMOTED
                 ? Math.clamp(lastIndexInSnapshot, 0, FollowerRetention.PRESERVED_ENTRIES)
                 : FollowerRetention.PRESERVED_ENTRIES;

@@ -32,7 +32,7 @@ final class FollowerSyncs implements AutoCloseable {
     private final SharedSync shared = new SharedSync(this::sync);
     private final AtomicBoolean asked = new AtomicBoolean();
 
-    /** The member to sync. One field is enough, because a transport serves only one group. */
+    /** The member to sync. One field is enough, because a transport serves only one Raft group. */
     private volatile RaftServer.@Nullable Division division;
 
     private volatile boolean slow;

@@ -21,7 +21,7 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerRpc;
 import org.apache.ratis.server.ServerFactory;
 
-/** The transport of an embedded group, which has one member and opens no port. Public because Ratis creates it by reflection. */
+/** The transport of an embedded Raft group, which has one member and opens no port. Public because Ratis creates it by reflection. */
 public final class NoPeersRpc implements RpcType, ServerFactory, RaftServerRpc {
     @Override
     public String name() {

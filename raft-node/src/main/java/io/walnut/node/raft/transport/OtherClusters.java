@@ -27,7 +27,7 @@ public final class OtherClusters implements PeerCall.Interceptor {
         this(nodeId, groupId, null);
     }
 
-    /** @param oldGroup the group whose standby this node was before a takeover, or null */
+    /** @param oldGroup the Raft group whose standby this node was before a takeover, or null */
     public OtherClusters(String nodeId, RaftGroupId groupId, @Nullable UUID oldGroup) {
         this.oldGroup = oldGroup == null ? null : RaftGroupId.valueOf(oldGroup);
         this.nodeId = nodeId;

@@ -3,7 +3,7 @@ package io.walnut.node.raft.transport;
 import java.util.Objects;
 
 /**
- * A member of the group and the address at which the other members reach it.
+ * A member of the Raft group and the address at which the other members reach it.
  *
  * @param id unique in the group, and never reused for a member with another disk
  * @param host the host name or IP address; a name is resolved again for each connection

@@ -18,7 +18,7 @@ public interface Roster {
         return Optional.empty();
     }
 
-    /** Adds what a leader or a candidate says about its group. Must not block. */
+    /** Adds what a leader or a candidate says about its Raft group. Must not block. */
     default MessageLite withSenderFields(MessageLite request) {
         return request;
     }

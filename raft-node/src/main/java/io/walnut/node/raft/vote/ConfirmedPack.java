@@ -11,7 +11,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The file {@code confirmed-pack} in the directory of a standby's group. It holds a pack id, written as a file name. The standby has
+ * The file {@code confirmed-pack} in the directory of a standby's Raft group. It holds a pack id, written as a file name. The standby has
  * applied no later pack, so it still has the records of all later packs, and a takeover keeps those records.
  */
 public final class ConfirmedPack {

@@ -100,7 +100,7 @@ public final class LostEntryDetector {
 
     /**
      * Compares the log with the watermark, and starts the thread that writes the file and enforces the member's eligibility. Call it
-     * when the log is open, before the member takes part in the group.
+     * when the log is open, before the member takes part in the Raft group.
      *
      * @param alone whether the group has no other member that could send lost entries again
      * @throws StartRefusedException as {@link VotingRule#checkWatermark} decides; nothing has been written then

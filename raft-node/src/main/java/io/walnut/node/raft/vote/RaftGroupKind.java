@@ -3,7 +3,7 @@ package io.walnut.node.raft.vote;
 import java.util.UUID;
 
 /**
- * Where a group comes from, encoded in its id. An empty member needs the correct id to take part at all, so
+ * Where a Raft group comes from, encoded in its id. An empty member needs the correct id to take part at all, so
  * no mistake in its configuration can hide the kind from it. The special ids are UUIDs of version 8 with a fixed first half.
  */
 public enum RaftGroupKind {

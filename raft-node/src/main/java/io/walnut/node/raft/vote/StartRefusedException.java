@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 
 /**
- * Thrown when a group member's directory cannot be trusted, because the member may have forgotten a vote or an
+ * Thrown when a Raft group member's directory cannot be trusted, because the member may have forgotten a vote or an
  * acknowledged entry that the other members rely on.
  */
 public final class StartRefusedException extends IOException {

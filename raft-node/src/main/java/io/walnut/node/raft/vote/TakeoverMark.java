@@ -12,7 +12,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The file {@code taken-over} in the directory of a group that a standby has started. It is one line with the components below,
+ * The file {@code taken-over} in the directory of a Raft group that a standby has started. It is one line with the components below,
  * separated by spaces. Readers ignore further fields. It serves messages and the repetition of the takeover; no vote depends on it.
  *
  * @param oldGroup the group that the standby followed

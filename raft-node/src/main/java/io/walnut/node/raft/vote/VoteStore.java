@@ -102,7 +102,7 @@ public final class VoteStore {
     /**
      * Replaces copies that {@link #open} would refuse as lost, damaged or contradictory. The member gives up its vote until it has
      * caught up with a leader, and continues in the latest term that either copy shows, with an unknown vote. Can be repeated after
-     * a crash. Not for the only voter of a group, which would wait forever.
+     * a crash. Not for the only voter of a Raft group, which would wait forever.
      */
     public static void recover(
             Path groupDirectory, UUID groupId, String peerId, RaftStorageMetadataFile meta, boolean logIsEmpty)

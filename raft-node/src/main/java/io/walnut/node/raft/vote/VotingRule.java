@@ -175,7 +175,7 @@ public enum VotingRule {
     /**
      * May this member send the request for a vote that Ratis has created?
      *
-     * @param pollPending whether it is blank, and has not yet asked the other nodes whether the group exists
+     * @param pollPending whether it is blank, and has not yet asked the other nodes whether the Raft group exists
      */
     public static VotingRule askForVotes(VoterFacts self, boolean pollPending) {
         if (pollPending) {

@@ -24,9 +24,9 @@ import java.util.function.BiFunction;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Describes this node and its group. No operation needs a leader. Thread-safe. */
+/** Describes this node and its Raft group. No operation needs a leader. Thread-safe. */
 public final class ClusterOperations {
-    private final RaftGroupNode group;
+    private final RaftGroupNode raft;
     private final LeadershipView leadership;
     private final MemberReports reports;
     private final NodeConfig config;
@@ -64,9 +64,9 @@ public final class ClusterOperations {
     public record SegmentRun(String kind, long fromLsn, long toLsn, long bytes, int files) {}
 
     public ClusterOperations(
-            RaftGroupNode group, MemberReports reports, NodeConfig config, String version, Environment environment) {
-        this.leadership = new LeadershipView(new RatisMember(group, environment));
-        this.group = group;
+            RaftGroupNode raft, MemberReports reports, NodeConfig config, String version, Environment environment) {
+        this.leadership = new LeadershipView(new RatisMember(raft, environment));
+        this.raft = raft;
         this.reports = reports;
         this.config = config;
         this.version = version;
@@ -75,7 +75,7 @@ public final class ClusterOperations {
 
     /** Returns the members, for the node's own use or for a caller that is authorized for {@link ServiceOperation#STATUS}. */
     public List<MemberEntry> members() {
-        return group.members().stream()
+        return raft.members().stream()
                 .map(member -> new MemberEntry(
                         member.id(), member.state().text(), member.clientAddress(), member.peerAddress()))
                 .toList();
@@ -87,8 +87,8 @@ public final class ClusterOperations {
 
     /** Never waits for the disk or the network. */
     public TermStatus termStatus() {
-        RaftStatus status = group.status();
-        boolean leading = status.role() == RaftStatus.Role.LEADER && group.isReadyLeader();
+        RaftStatus status = raft.status();
+        boolean leading = status.role() == RaftStatus.Role.LEADER && raft.isReadyLeader();
         return new TermStatus(
                 status.term(),
                 status.leader().orElse(""),
@@ -98,7 +98,7 @@ public final class ClusterOperations {
 
     public List<AlarmEntry> alarms(CallContext call) throws ServiceException {
         call.authorize(ServiceOperation.INSPECT_CLUSTER, "");
-        return group.health().alarms().all().stream()
+        return raft.health().alarms().all().stream()
                 .map(alarm -> new AlarmEntry(
                         alarm.node(),
                         alarm.kind().toString(),
@@ -111,12 +111,12 @@ public final class ClusterOperations {
     /** Returns the segments of this node, merged into about {@code maxRuns} runs. */
     public WalLayout segments(CallContext call, int maxRuns) throws ServiceException {
         call.authorize(ServiceOperation.INSPECT_CLUSTER, "");
-        SegmentMap map = SegmentMap.of(group).condensed(maxRuns);
+        SegmentMap map = SegmentMap.of(raft).condensed(maxRuns);
         List<SegmentRun> runs = map.pieces().stream()
                 .map(piece -> new SegmentRun(
                         lower(piece.kind()), piece.fromLsn(), piece.toLsn(), piece.bytes(), piece.files()))
                 .toList();
-        return new WalLayout(map.startLsn(), map.neededLsn(), atLeastZero(group.latestSnapshot()), map.endLsn(), runs);
+        return new WalLayout(map.startLsn(), map.neededLsn(), atLeastZero(raft.latestSnapshot()), map.endLsn(), runs);
     }
 
     /** Sets the report that other members get from this one. The supplier must not wait for the disk. */
@@ -126,7 +126,7 @@ public final class ClusterOperations {
 
     /** Asks another member for its report. Code that depends on the future must not block. */
     public CompletableFuture<byte[]> requestReport(String member) {
-        return reports.ask(group, member);
+        return reports.ask(raft, member);
     }
 
     public void serveTimeline(Supplier<byte[]> timeline) {
@@ -135,7 +135,7 @@ public final class ClusterOperations {
 
     /** Like {@link #requestReport}, for the timeline of another member. */
     public CompletableFuture<byte[]> requestTimeline(String member) {
-        return reports.askForTimeline(group, member);
+        return reports.askForTimeline(raft, member);
     }
 
     /** Sets the function that gets the id and the announcement of another member, and returns this member's announcement. */
@@ -148,7 +148,7 @@ public final class ClusterOperations {
      * nothing to announce, and fails if the member is too old to know the request. Code that depends on the future must not block.
      */
     public CompletableFuture<byte[]> announce(String member, byte[] announcement) {
-        return reports.announce(group, member, announcement);
+        return reports.announce(raft, member, announcement);
     }
 
     /** From now on, the status says that this node is not ready. */
@@ -158,15 +158,15 @@ public final class ClusterOperations {
 
     /** Returns the complete status, which may name any log. For a caller, use {@link NodeService#status}. */
     public NodeStatus unfilteredStatus() {
-        RaftStatus status = group.status();
+        RaftStatus status = raft.status();
         Map<String, Long> matches = new HashMap<>(status.matchIndexes());
-        matches.putAll(group.membership().matchIndexes());
+        matches.putAll(raft.membership().matchIndexes());
         if (status.role() == RaftStatus.Role.LEADER) {
             matches.put(status.nodeId(), status.durableIndex());
         }
         String ownRole = lower(status.role());
         List<NodeStatus.MemberProgress> members = new ArrayList<>();
-        for (Member member : group.members()) {
+        for (Member member : raft.members()) {
             String role = member.votes()
                     ? roleOfVoter(member.id(), status)
                     : (member.isStandby() ? Member.State.STANDBY : Member.State.LEARNER).text();
@@ -196,24 +196,24 @@ public final class ClusterOperations {
                 atLeastZero(status.firstIndex()),
                 atLeastZero(status.durableIndex()),
                 atLeastZero(status.snapshotIndex()),
-                group.health().storageFull().isPresent(),
-                group.health().slowDisk().isPresent(),
-                status.whyNotReady(group.isReadyLeader()).orElse(stopping ? "the node is stopping" : ""),
-                group.storage().damagedPlaces(),
+                raft.health().storageFull().isPresent(),
+                raft.health().slowDisk().isPresent(),
+                status.whyNotReady(raft.isReadyLeader()).orElse(stopping ? "the node is stopping" : ""),
+                raft.storage().damagedPlaces(),
                 StateVersion.latest(),
                 diskSpace(),
                 members);
     }
 
     private NodeStatus.@Nullable DiskSpace diskSpace() {
-        SpaceUse use = group.storage().spaceUse();
+        SpaceUse use = raft.storage().spaceUse();
         SpaceUse.Segments sealed = use.segments();
-        return group.walSize()
+        return raft.walSize()
                 .map(size -> new NodeStatus.DiskSpace(
                         size.bytes(),
                         size.unneededBytes(),
-                        group.health().freeDiskBytes(),
-                        group.logs().pages().state().batches().oldestLog().orElse(""),
+                        raft.health().freeDiskBytes(),
+                        raft.logs().pages().state().batches().oldestLog().orElse(""),
                         new NodeStatus.SealedSpace(
                                 sealed.liveBytes(),
                                 sealed.deadBytes(),
@@ -229,7 +229,7 @@ public final class ClusterOperations {
     }
 
     private List<String> activeAlarms(String id) {
-        return group.health().alarms().active().stream()
+        return raft.health().alarms().active().stream()
                 .filter(alarm -> alarm.node().equals(id))
                 .map(alarm -> alarm.kind().toString())
                 .toList();

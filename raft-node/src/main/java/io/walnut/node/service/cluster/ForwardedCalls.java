@@ -61,14 +61,14 @@ public final class ForwardedCalls {
 
     private final Map<Protocol, Handler> handlers = new ConcurrentHashMap<>();
     private final String nodeId;
-    private final RaftGroupNode group;
+    private final RaftGroupNode raft;
     private final LeaderRequests requests;
     private final AccessControl access;
     private final Semaphore inFlight = new Semaphore(MAX_IN_FLIGHT, true);
 
-    public ForwardedCalls(String nodeId, RaftGroupNode group, LeaderRequests requests, AccessControl access) {
+    public ForwardedCalls(String nodeId, RaftGroupNode raft, LeaderRequests requests, AccessControl access) {
         this.nodeId = nodeId;
-        this.group = group;
+        this.raft = raft;
         this.requests = requests;
         this.access = access;
     }
@@ -99,7 +99,7 @@ public final class ForwardedCalls {
 
     /** Returns whether this node believes that the member with this id leads. Cheap. */
     public boolean isLeader(String member) {
-        return group.leader().filter(member::equals).isPresent();
+        return raft.leader().filter(member::equals).isPresent();
     }
 
     /**
@@ -116,14 +116,14 @@ public final class ForwardedCalls {
                 throw ServiceException.unavailable("too many requests are waiting for the leader; try again later");
             }
             try {
-                String leader = group.leader()
+                String leader = raft.leader()
                         .orElseThrow(() ->
                                 ServiceException.unavailable("this node knows no leader at the moment; try again"));
                 if (leader.equals(nodeId)) {
                     throw ServiceException.unavailable("this node has just become the leader; try again");
                 }
                 byte[] envelope = envelope(protocol, name, call.caller().who(), address, request);
-                return awaitAnswer(leader, requests.send(group, leader, envelope));
+                return awaitAnswer(leader, requests.send(raft, leader, envelope));
             } finally {
                 inFlight.release();
             }

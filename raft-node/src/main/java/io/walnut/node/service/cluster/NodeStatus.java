@@ -6,7 +6,7 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state of this node, and its view of the group. No index is negative.
+ * The state of this node, and its view of the Raft group. No index is negative.
  *
  * @param leaderId empty if this node knows no leader
  * @param notReady why the node is not ready; empty if it is

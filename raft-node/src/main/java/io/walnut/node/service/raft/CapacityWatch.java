@@ -27,7 +27,7 @@ public final class CapacityWatch implements AutoCloseable {
     /** Usually short enough to learn of a full disk before the node's last prepared segment is full. */
     private static final Duration INTERVAL = Duration.ofMillis(250);
 
-    private final RaftMember group;
+    private final RaftMember raft;
     private final RaftLeader leader;
     private final String nodeId;
     private final ScheduledExecutorService timer;
@@ -35,11 +35,11 @@ public final class CapacityWatch implements AutoCloseable {
     // Owned by the thread of the timer.
     private boolean refusing;
 
-    public CapacityWatch(RaftMember group, RaftLeader leader, NodeConfig config) {
-        this.group = group;
+    public CapacityWatch(RaftMember raft, RaftLeader leader, NodeConfig config) {
+        this.raft = raft;
         this.leader = leader;
         this.nodeId = config.nodeId();
-        this.timer = group.environment().newTimer("capacity-watch");
+        this.timer = raft.environment().newTimer("capacity-watch");
         new PeriodicTask("check for full disks", this::checkDisks).schedule(timer, INTERVAL, INTERVAL);
         new PeriodicTask("check for full heaps", this::checkHeaps).schedule(timer, INTERVAL, INTERVAL);
     }
@@ -47,9 +47,9 @@ public final class CapacityWatch implements AutoCloseable {
     /** Reports this node's heap, and learns the limits of the followers. */
     private void checkHeaps() {
         HeapGuard heap = leader.heap();
-        group.reportHeap(heap.ownLimit().bytes(), heap.ownLimit().isNearlyReached(heap.usage()));
+        raft.reportHeap(heap.ownLimit().bytes(), heap.ownLimit().isNearlyReached(heap.usage()));
         Map<String, Long> limits = new HashMap<>();
-        group.followers().forEach((id, fields) -> {
+        raft.followers().forEach((id, fields) -> {
             if (fields.heapLimitBytes() > 0) {
                 limits.put(id, fields.heapLimitBytes());
             }
@@ -57,18 +57,18 @@ public final class CapacityWatch implements AutoCloseable {
         // A standby with too small a heap raises its alarm, but does not limit the voters.
         heap.heard(
                 limits,
-                group.members().stream()
+                raft.members().stream()
                         .filter(member -> !member.isStandby())
                         .map(Member::id)
                         .toList());
     }
 
     private void checkDisks() {
-        if (!group.isReadyLeader()) {
+        if (!raft.isReadyLeader()) {
             refuse("");
             return;
         }
-        VoterDisks disks = VoterDisks.of(nodeId, group.storageFull().isPresent(), group.members(), group.followers());
+        VoterDisks disks = VoterDisks.of(nodeId, raft.storageFull().isPresent(), raft.members(), raft.followers());
         refuse(
                 disks.majorityHasSpace()
                         ? ""

@@ -24,7 +24,7 @@ public final class DeletedLogExpiry {
     /** The heap counts as full from this percentage of its limit, because commands are refused shortly before the limit is reached. */
     private static final int FULL_HEAP_PERCENT = 95;
 
-    private final RaftMember group;
+    private final RaftMember raft;
     private final FreeSpaceGuard freeSpace;
     private final HeapGuard heap;
     private final NodeConfig config;
@@ -32,8 +32,8 @@ public final class DeletedLogExpiry {
     /** Used only by {@link #due}. */
     private long shortenedMs;
 
-    DeletedLogExpiry(RaftMember group, FreeSpaceGuard freeSpace, HeapGuard heap, NodeConfig config) {
-        this.group = group;
+    DeletedLogExpiry(RaftMember raft, FreeSpaceGuard freeSpace, HeapGuard heap, NodeConfig config) {
+        this.raft = raft;
         this.freeSpace = freeSpace;
         this.heap = heap;
         this.config = config;
@@ -60,8 +60,8 @@ public final class DeletedLogExpiry {
     }
 
     private boolean isNearlyFull() {
-        return group.isShortOfSpace()
-                || group.followers().values().stream().anyMatch(FollowerFields::storageFull)
+        return raft.isShortOfSpace()
+                || raft.followers().values().stream().anyMatch(FollowerFields::storageFull)
                 || heap.smallestLimit().isNearlyReached(heap.usage());
     }
 

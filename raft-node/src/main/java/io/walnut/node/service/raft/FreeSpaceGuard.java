@@ -18,7 +18,7 @@ public final class FreeSpaceGuard {
     private final Supplier<Optional<String>> ownDiskFull;
     private final long reserveBytes;
 
-    /** Why the group accepts no records, or empty if it does. Set by the thread that monitors the members' disks. */
+    /** Why the Raft group accepts no records, or empty if it does. Set by the thread that monitors the members' disks. */
     private volatile String groupFull = "";
 
     /** The bytes that cursors, leases and producers have asked for since the disks last had free space. */

@@ -31,7 +31,7 @@ public final class LockRenewal {
     private static final long NO_STEP = Long.MAX_VALUE;
     private static final int REQUESTS_AT_ONCE = 1_000;
 
-    private final RaftMember group;
+    private final RaftMember raft;
     private final LogLeader leader;
     private final LogReplica replica;
     private final Duration timeout;
@@ -41,8 +41,8 @@ public final class LockRenewal {
     private long renewalTerm = -1;
     private long lastStepMs = NO_STEP;
 
-    LockRenewal(RaftMember group, LogLeader leader, LogReplica replica, Duration timeout) {
-        this.group = group;
+    LockRenewal(RaftMember raft, LogLeader leader, LogReplica replica, Duration timeout) {
+        this.raft = raft;
         this.leader = leader;
         this.replica = replica;
         this.timeout = timeout;
@@ -60,7 +60,7 @@ public final class LockRenewal {
         CompletableFuture<Boolean> renewed = current(leader.nowMs());
         if (!(renewed.isDone()
                 ? renewed.join()
-                : group.environment()
+                : raft.environment()
                         .orTimeout(renewed.copy(), timeout)
                         .exceptionally(_ -> false)
                         .join())) {
@@ -71,15 +71,15 @@ public final class LockRenewal {
     /** The future says whether the renewal has succeeded. */
     private synchronized CompletableFuture<Boolean> current(long nowMs) {
         long gapMs = lastStepMs == NO_STEP ? 0 : nowMs - lastStepMs;
-        if (gapMs > PAUSE_MS || group.term() != renewalTerm || !renewal.getNow(true)) {
-            boolean all = gapMs > LONG_PAUSE_MS || group.term() != renewalTerm || !renewal.getNow(false);
+        if (gapMs > PAUSE_MS || raft.term() != renewalTerm || !renewal.getNow(true)) {
+            boolean all = gapMs > LONG_PAUSE_MS || raft.term() != renewalTerm || !renewal.getNow(false);
             LongPredicate endangered = expiryMs -> all || (expiryMs >= nowMs - gapMs && expiryMs <= nowMs + gapMs);
-            renewalTerm = group.term();
+            renewalTerm = raft.term();
             lastStepMs = NO_STEP;
             boolean needed = replica.supports(StateVersion.LOCK_RENEWAL)
                     && replica.queues().hasJobs();
             renewal = needed
-                    ? CompletableFuture.supplyAsync(() -> renewAll(endangered), group.environment()::startVirtual)
+                    ? CompletableFuture.supplyAsync(() -> renewAll(endangered), raft.environment()::startVirtual)
                     : CompletableFuture.completedFuture(true);
         }
         return renewal;
@@ -92,7 +92,7 @@ public final class LockRenewal {
                 for (Queues.Id each : some) {
                     applied.add(leader.useQueue(new QueueRequest.RenewLocks(each.logId(), each.queue())));
                 }
-                group.environment()
+                raft.environment()
                         .orTimeout(CompletableFuture.allOf(applied.toArray(CompletableFuture<?>[]::new)), timeout)
                         .join();
             }

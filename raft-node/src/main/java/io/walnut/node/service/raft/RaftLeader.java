@@ -35,7 +35,7 @@ import java.util.concurrent.CompletionException;
 public final class RaftLeader implements LogLeader, AutoCloseable {
     private static final String APPEND = Command.Append.class.getSimpleName();
 
-    private final RaftMember group;
+    private final RaftMember raft;
     private final LogReplica replica;
     private final String nodeId;
     private final Set<String> refusedCommands;
@@ -50,13 +50,13 @@ public final class RaftLeader implements LogLeader, AutoCloseable {
     private final StateUpgrade upgrade;
     private final UpgradeFinalizer finalizer;
 
-    public RaftLeader(RaftMember group, LogReplica replica, NodeConfig config, long heapBytes, NodeMetrics metrics) {
-        this.group = group;
+    public RaftLeader(RaftMember raft, LogReplica replica, NodeConfig config, long heapBytes, NodeMetrics metrics) {
+        this.raft = raft;
         this.replica = replica;
         this.nodeId = config.nodeId();
         this.refusedCommands = config.refusedCommands();
         this.hasTier = config.tierStore().isPresent();
-        this.commands = new CommandLog(group, metrics);
+        this.commands = new CommandLog(raft, metrics);
         this.batcher = new AppendBatcher<>(
                 commands,
                 new AppendBatcher.Bounds(
@@ -64,16 +64,16 @@ public final class RaftLeader implements LogLeader, AutoCloseable {
                         config.limits().entryBytes(),
                         config.limits().inFlightBytes()),
                 metrics,
-                group.environment());
+                raft.environment());
         this.queues = new QueueBatcher(
-                this::applyGathered, group::term, config.limits().entryBytes(), group.environment());
-        this.freeSpace = new FreeSpaceGuard(group::storageFull, config.segmentBytes());
+                this::applyGathered, raft::term, config.limits().entryBytes(), raft.environment());
+        this.freeSpace = new FreeSpaceGuard(raft::storageFull, config.segmentBytes());
         this.heap =
-                new HeapGuard(group.logs().pages()::state, config, heapBytes, metrics.heapRefused, group.environment());
-        this.locks = new LockRenewal(group, this, replica, config.append().timeout());
-        this.deleted = new DeletedLogExpiry(group, freeSpace, heap, config);
-        this.upgrade = new StateUpgrade(group, this, nodeId);
-        this.finalizer = new UpgradeFinalizer(group, this, upgrade, config);
+                new HeapGuard(raft.logs().pages()::state, config, heapBytes, metrics.heapRefused, raft.environment());
+        this.locks = new LockRenewal(raft, this, replica, config.append().timeout());
+        this.deleted = new DeletedLogExpiry(raft, freeSpace, heap, config);
+        this.upgrade = new StateUpgrade(raft, this, nodeId);
+        this.finalizer = new UpgradeFinalizer(raft, this, upgrade, config);
     }
 
     public UpgradeFinalizer finalizer() {
@@ -112,14 +112,14 @@ public final class RaftLeader implements LogLeader, AutoCloseable {
 
     @Override
     public void requireLeader() throws ServiceException {
-        if (!group.isReadyLeader()) {
-            Optional<String> leader = group.leader();
+        if (!raft.isReadyLeader()) {
+            Optional<String> leader = raft.leader();
             if (leader.filter(nodeId::equals).isPresent()) {
                 throw ServiceException.unavailable("node " + nodeId + " is the new leader, but not ready yet");
             }
             throw ServiceException.notLeader(nodeId, leader);
         }
-        Optional<String> stale = group.stale();
+        Optional<String> stale = raft.stale();
         if (stale.isPresent()) {
             throw ServiceException.askAnotherNode(nodeId, stale.get());
         }
@@ -255,7 +255,7 @@ public final class RaftLeader implements LogLeader, AutoCloseable {
 
     @Override
     public CompletableFuture<List<JobRange>> useQueue(QueueRequest request) throws ServiceException {
-        long term = group.term();
+        long term = raft.term();
         if (request instanceof QueueRequest.Take take) {
             locks.awaitRenewal();
             long nowMs = nowMs();
@@ -345,7 +345,7 @@ public final class RaftLeader implements LogLeader, AutoCloseable {
 
     /** Returns the time of the cluster. Blocks and fails like {@link #nowMs}. */
     public ClusterClock.Time time() throws ServiceException {
-        return group.clock().await().orElseThrow(this::whyNoTime);
+        return raft.clock().await().orElseThrow(this::whyNoTime);
     }
 
     private ServiceException whyNoTime() {

@@ -51,7 +51,7 @@ import java.util.function.Consumer;
 
 /** Reads the named logs from this node's member of the Raft group. */
 public final class RaftReplica implements LogReplica, AutoCloseable {
-    private final RaftMember group;
+    private final RaftMember raft;
     private final LogView view;
     private final PageReader pages;
     private final String nodeId;
@@ -60,20 +60,20 @@ public final class RaftReplica implements LogReplica, AutoCloseable {
     private final OldCopies oldCopies;
 
     /** Starts to index keys in a directory. */
-    public RaftReplica(RaftMember group, String nodeId, Path keyDirectory) {
-        this.group = group;
-        this.view = group.logs();
+    public RaftReplica(RaftMember raft, String nodeId, Path keyDirectory) {
+        this.raft = raft;
+        this.view = raft.logs();
         this.pages = view.pages();
         this.nodeId = nodeId;
-        this.keys = new KeyIndex(pages, keyDirectory, this::readBarrier, group.environment());
-        this.trims = new TopicTrims(pages, hiddenValues(), group.environment());
-        this.oldCopies = new OldCopies(pages, group.environment());
+        this.keys = new KeyIndex(pages, keyDirectory, this::readBarrier, raft.environment());
+        this.trims = new TopicTrims(pages, hiddenValues(), raft.environment());
+        this.oldCopies = new OldCopies(pages, raft.environment());
         view.addListener(keys.listener());
     }
 
     @Override
     public Environment environment() {
-        return group.environment();
+        return raft.environment();
     }
 
     @Override
@@ -142,7 +142,7 @@ public final class RaftReplica implements LogReplica, AutoCloseable {
                         offset,
                         failure.endOffset,
                         nodeId,
-                        group.members().size(),
+                        raft.members().size(),
                         accepted)
                 : ServiceException.of(Code.NODE_FAILED, message);
     }
@@ -249,7 +249,7 @@ public final class RaftReplica implements LogReplica, AutoCloseable {
         return record.timeToLiveMs() != BatchWriter.FOR_EVER
                 && record.isExpired(
                         run.timestampMs(),
-                        group.expiryTimeMs()
+                        raft.expiryTimeMs()
                                 .orElseThrow(() -> ServiceException.askAnotherNode(
                                         nodeId, "has not heard the clocks of a majority")));
     }
@@ -336,7 +336,7 @@ public final class RaftReplica implements LogReplica, AutoCloseable {
     }
 
     public HiddenValues hiddenValues() {
-        return new HiddenValues(pages, keys, group.environment());
+        return new HiddenValues(pages, keys, raft.environment());
     }
 
     @Override
@@ -381,7 +381,7 @@ public final class RaftReplica implements LogReplica, AutoCloseable {
 
     @Override
     public String historyId() {
-        return group.history();
+        return raft.history();
     }
 
     @Override
@@ -396,22 +396,22 @@ public final class RaftReplica implements LogReplica, AutoCloseable {
 
     @Override
     public long appliedIndex() {
-        return group.appliedIndex();
+        return raft.appliedIndex();
     }
 
     @Override
     public Optional<String> stale() {
-        return group.stale();
+        return raft.stale();
     }
 
     @Override
     public CompletableFuture<?> readBarrier() {
         // A node that has lost its group fails at once, because the barrier would not complete before the client's
         // timeout.
-        return group.stale()
+        return raft.stale()
                 .<CompletableFuture<?>>map(
                         why -> CompletableFuture.failedFuture(ServiceException.askAnotherNode(nodeId, why)))
-                .orElseGet(group::readBarrier);
+                .orElseGet(raft::readBarrier);
     }
 
     @Override

@@ -33,7 +33,7 @@ final class StateUpgrade {
     private static final Duration WARNING_INTERVAL = Duration.ofMinutes(1);
 
     private final Environment environment;
-    private final RaftMember group;
+    private final RaftMember raft;
     private final RaftLeader leader;
     private final String nodeId;
 
@@ -46,23 +46,23 @@ final class StateUpgrade {
     private CompletableFuture<?> upgrade = CompletableFuture.completedFuture(null);
     private long nextWarningNanos;
 
-    StateUpgrade(RaftMember group, RaftLeader leader, String nodeId) {
-        this.environment = group.environment();
+    StateUpgrade(RaftMember raft, RaftLeader leader, String nodeId) {
+        this.environment = raft.environment();
         this.nextWarningNanos = environment.nanoTime();
-        this.group = group;
+        this.raft = raft;
         this.leader = leader;
         this.nodeId = nodeId;
     }
 
     /** See {@link RaftLeader#requireStateVersion}. */
     void require(int version) throws ServiceException {
-        if (group.logs().version() >= version) {
+        if (raft.logs().version() >= version) {
             return;
         }
         String needs = "this request needs version " + version + " of the replicated state, but ";
         if (version > LAST_ON_DEMAND && !isNewCluster()) {
             leader.requireLeader();
-            if (group.logs().version() < version) {
+            if (raft.logs().version() < version) {
                 throw ServiceException.refused(
                         needs
                                 + "the cluster has not switched to it yet; upgrade all nodes, and run 'walnut upgrade finalize'");
@@ -79,20 +79,19 @@ final class StateUpgrade {
     }
 
     private boolean isNewCluster() {
-        return group.logs().version() == 1
-                && group.logs().pages().state().logs().catalogVersion() == 0;
+        return raft.logs().version() == 1 && raft.logs().pages().state().logs().catalogVersion() == 0;
     }
 
     /** Returns when the state has at least this version. The message of a failure begins with {@code context}. */
     void switchTo(int version, String context) throws ServiceException {
         long deadlineNanos = environment.nanoTime() + TIMEOUT.toNanos();
-        while (group.logs().version() < version) {
+        while (raft.logs().version() < version) {
             leader.requireLeader();
             Optional<String> refusal = leader.upgradeRefusal();
             if (refusal.isPresent()) {
                 throw ServiceException.refused(context + refusal.get());
             }
-            SupportedVersions supported = SupportedVersions.of(group, nodeId);
+            SupportedVersions supported = SupportedVersions.of(raft, nodeId);
             String problem = context
                     + supported.obstacle(version).orElse("no majority has confirmed the switch in time; try again");
             if (supported.common() < version) {
@@ -118,11 +117,11 @@ final class StateUpgrade {
     /** Proposes this version if all members support it, and the newest possible one in a new cluster. Does not wait for the result. */
     synchronized void poll(int wanted) {
         if (isSwitching()
-                || group.logs().version() >= wanted
+                || raft.logs().version() >= wanted
                 || leader.upgradeRefusal().isPresent()) {
             return;
         }
-        SupportedVersions supported = SupportedVersions.of(group, nodeId);
+        SupportedVersions supported = SupportedVersions.of(raft, nodeId);
         supported.byMember().forEach((id, version) -> {
             if (version >= StateVersion.SETTINGS) {
                 supportSettings.add(id);
@@ -136,7 +135,7 @@ final class StateUpgrade {
             }
         } else if (supported.obstacle(wanted).isEmpty()) {
             propose(wanted);
-        } else if (!group.logs().supports(StateVersion.SETTINGS)
+        } else if (!raft.logs().supports(StateVersion.SETTINGS)
                 && supportSettings.equals(supported.byMember().keySet())) {
             propose(StateVersion.SETTINGS);
         } else if (environment.nanoTime() - nextWarningNanos >= 0) {

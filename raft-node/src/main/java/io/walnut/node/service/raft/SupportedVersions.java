@@ -15,11 +15,11 @@ import java.util.TreeMap;
  * @param hasMajority whether a majority of the voters answer
  */
 record SupportedVersions(Map<String, Integer> byMember, boolean hasMajority) {
-    static SupportedVersions of(RaftMember group, String leaderId) {
-        Map<String, FollowerFields> answering = group.followers();
+    static SupportedVersions of(RaftMember raft, String leaderId) {
+        Map<String, FollowerFields> answering = raft.followers();
         Map<String, Integer> byMember = new TreeMap<>();
         int lead = 0;
-        for (Member member : group.members()) {
+        for (Member member : raft.members()) {
             FollowerFields fields = answering.get(member.id());
             int version =
                     member.id().equals(leaderId) ? StateVersion.latest() : fields == null ? 0 : fields.stateVersion();

@@ -23,7 +23,7 @@ public final class UpgradeFinalizer {
     private static final Logger LOG = LoggerFactory.getLogger(UpgradeFinalizer.class);
     private static final Duration LONGEST_POSTPONEMENT = Duration.ofDays(365);
 
-    private final RaftMember group;
+    private final RaftMember raft;
     private final RaftLeader leader;
     private final StateUpgrade upgrade;
     private final String nodeId;
@@ -38,8 +38,8 @@ public final class UpgradeFinalizer {
      */
     public record Progress(int inUse, int latest, OptionalLong dueMs, long notBeforeMs, Optional<String> obstacle) {}
 
-    UpgradeFinalizer(RaftMember group, RaftLeader leader, StateUpgrade upgrade, NodeConfig config) {
-        this.group = group;
+    UpgradeFinalizer(RaftMember raft, RaftLeader leader, StateUpgrade upgrade, NodeConfig config) {
+        this.raft = raft;
         this.leader = leader;
         this.upgrade = upgrade;
         this.nodeId = config.nodeId();
@@ -48,14 +48,14 @@ public final class UpgradeFinalizer {
 
     /** Updates the schedule, and begins the switch if it is due. To be called regularly while this member leads. */
     public synchronized void step(long nowMs) throws SubmitException, InterruptedException {
-        int inUse = group.logs().version();
-        UpgradeSchedule stored = group.upgradeSchedule();
+        int inUse = raft.logs().version();
+        UpgradeSchedule stored = raft.upgradeSchedule();
         if (inUse < StateVersion.SETTINGS || (inUse == StateVersion.latest() && stored.equals(UpgradeSchedule.NONE))) {
             return; // StateUpgrade leaves version 1 as soon as it can
         }
-        SupportedVersions versions = SupportedVersions.of(group, nodeId);
+        SupportedVersions versions = SupportedVersions.of(raft, nodeId);
         UpgradeSchedule next = stored.next(new UpgradeSchedule.Facts(
-                inUse, versions.common(), versions.allAnswer(), group.term(), group.previousTerm(), nowMs));
+                inUse, versions.common(), versions.allAnswer(), raft.term(), raft.previousTerm(), nowMs));
         if (!next.equals(stored)) {
             store(stored, next);
         }
@@ -67,9 +67,9 @@ public final class UpgradeFinalizer {
     public synchronized Progress progress() throws ServiceException, SubmitException, InterruptedException {
         leader.requireLeader();
         step(leader.time().earliestMs());
-        int inUse = group.logs().version();
+        int inUse = raft.logs().version();
         int latest = StateVersion.latest();
-        UpgradeSchedule schedule = group.upgradeSchedule();
+        UpgradeSchedule schedule = raft.upgradeSchedule();
         return inUse == latest
                 ? new Progress(inUse, latest, OptionalLong.empty(), 0, Optional.empty())
                 : new Progress(
@@ -77,20 +77,20 @@ public final class UpgradeFinalizer {
                         latest,
                         schedule.dueMs(delay),
                         schedule.notBeforeMs(),
-                        SupportedVersions.of(group, nodeId).obstacle(latest).or(leader::upgradeRefusal));
+                        SupportedVersions.of(raft, nodeId).obstacle(latest).or(leader::upgradeRefusal));
     }
 
     /** Returns the version that a release must support to run as a member. */
     public int neededVersion() {
-        return Math.max(group.logs().version(), group.hasSkippedEntries() ? StateVersion.SKIPPED_ENTRIES : 0);
+        return Math.max(raft.logs().version(), raft.hasSkippedEntries() ? StateVersion.SKIPPED_ENTRIES : 0);
     }
 
     /** Switches to the latest version, even if the switch was postponed. */
     public Progress finalizeNow() throws ServiceException, SubmitException, InterruptedException {
         String context = "cannot switch to version " + StateVersion.latest() + " of the state: ";
         leader.requireLeader();
-        Optional<String> obstacle = SupportedVersions.of(group, nodeId).obstacle(StateVersion.latest());
-        if (obstacle.isPresent() && group.logs().version() < StateVersion.latest() && !upgrade.isSwitching()) {
+        Optional<String> obstacle = SupportedVersions.of(raft, nodeId).obstacle(StateVersion.latest());
+        if (obstacle.isPresent() && raft.logs().version() < StateVersion.latest() && !upgrade.isSwitching()) {
             throw ServiceException.refused(context + obstacle.get());
         }
         upgrade.switchTo(StateVersion.latest(), context);
@@ -105,11 +105,11 @@ public final class UpgradeFinalizer {
                     + " days; expected a time from 1ms to " + TimeSpan.print(LONGEST_POSTPONEMENT));
         }
         leader.requireLeader();
-        UpgradeSchedule stored = group.upgradeSchedule();
-        if (group.logs().version() < StateVersion.latest()) {
+        UpgradeSchedule stored = raft.upgradeSchedule();
+        if (raft.logs().version() < StateVersion.latest()) {
             store(stored, stored.postponedUntil(leader.nowMs() + time.toMillis()));
         }
-        if (upgrade.isSwitching() || group.logs().version() == StateVersion.latest()) {
+        if (upgrade.isSwitching() || raft.logs().version() == StateVersion.latest()) {
             throw ServiceException.refused(
                     "the cluster has already switched to the latest version of the state, so there is nothing to postpone");
         }
@@ -117,7 +117,7 @@ public final class UpgradeFinalizer {
     }
 
     private void store(UpgradeSchedule stored, UpgradeSchedule next) throws SubmitException, InterruptedException {
-        group.replaceUpgradeSchedule(stored, next);
+        raft.replaceUpgradeSchedule(stored, next);
         next.dueMs(delay)
                 .ifPresent(dueMs -> LOG.info(
                         "node={}: the state will switch to version {} at {}, which ends the time for a rollback; see 'walnut upgrade status'",

@@ -28,7 +28,7 @@ import org.apache.ratis.server.raftlog.LogProtoUtils;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.jspecify.annotations.Nullable;
 
-/** Changes the members of a group by one voter at a time, instead of Ratis's joint configurations. See ADR 29. */
+/** Changes the members of a Raft group by one voter at a time, instead of Ratis's joint configurations. See ADR 29. */
 public final class MemberSeam {
     private static final MethodHandle ADD_SENDERS =
             find("addSenders", MethodType.methodType(Collection.class, Collection.class, long.class, boolean.class));

@@ -43,7 +43,7 @@ class RaftLeaderTest {
     Path directory = Path.of(".");
 
     private NodeConfig config;
-    private RaftGroupNode group;
+    private RaftGroupNode raft;
     private RaftReplica replica;
     private RaftLeader leader;
 
@@ -68,18 +68,18 @@ class RaftLeaderTest {
         RaftOptions options = RaftOptions.of("n1", new UUID(1, 1), List.of(self), directory)
                 .withElectionTimeout(Duration.ofMillis(100))
                 .withSegmentBytes(16 << 20);
-        group = RaftGroupNode.start(options, failure -> {
+        raft = RaftGroupNode.start(options, failure -> {
             throw new AssertionError(failure);
         });
-        replica = new RaftReplica(new RatisMember(group, Environment.system()), "n1", directory.resolve("keys"));
+        replica = new RaftReplica(new RatisMember(raft, Environment.system()), "n1", directory.resolve("keys"));
         leader = new RaftLeader(
-                new RatisMember(group, Environment.system()),
+                new RatisMember(raft, Environment.system()),
                 replica,
                 config,
                 Runtime.getRuntime().maxMemory(),
                 new NodeMetrics());
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(30);
-        while (!group.isReadyLeader()) {
+        while (!raft.isReadyLeader()) {
             assertThat(System.nanoTime()).as("deadline").isLessThan(deadline);
             TimeUnit.MILLISECONDS.sleep(5);
         }
@@ -89,7 +89,7 @@ class RaftLeaderTest {
     void stop() throws Exception {
         leader.close();
         replica.close();
-        group.close();
+        raft.close();
     }
 
     /** A log of three batches of one record. */
@@ -120,7 +120,7 @@ class RaftLeaderTest {
     @Test
     void refusedPartitionsAreReportedWithTheHeapThatTheyNeed() {
         HeapGuard guard = new HeapGuard(
-                group.logs().pages()::state, config, 44 << 20, new NodeMetrics().heapRefused, Environment.system());
+                raft.logs().pages()::state, config, 44 << 20, new NodeMetrics().heapRefused, Environment.system());
         assertThatThrownBy(() ->
                         guard.admit(new Command.CreateSeries(0, "topic", 50_000, Map.of(), ""), CompletableFuture::new))
                 .hasMessageContaining("its limit is 10.0 MiB")
@@ -130,7 +130,7 @@ class RaftLeaderTest {
     @Test
     void commandsThatAreNotAppliedYetCountAgainstTheHeap() throws ServiceException {
         HeapGuard guard = new HeapGuard(
-                group.logs().pages()::state, config, 44 << 20, new NodeMetrics().heapRefused, Environment.system());
+                raft.logs().pages()::state, config, 44 << 20, new NodeMetrics().heapRefused, Environment.system());
         CompletableFuture<Object> first =
                 guard.admit(new Command.CreateSeries(0, "a", 15_000, Map.of(), ""), CompletableFuture::new);
         var second = new Command.CreateSeries(0, "b", 15_000, Map.of(), "");
