@@ -101,6 +101,9 @@ final class PackRewriter {
             suspects.addAll(tried);
             throw e;
         }
+        if (!tried.isEmpty() && due.isEmpty()) {
+            reportLatePacks(round); // ends the alarm before the next search
+        }
         return !due.isEmpty();
     }
 

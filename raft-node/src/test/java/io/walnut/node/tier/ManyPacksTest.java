@@ -80,6 +80,18 @@ class ManyPacksTest {
     }
 
     @Test
+    void theAlarmForALateRewriteEndsWithThatRewrite() {
+        fill();
+        sim.apply(new Command.Delete("b", b));
+        leader.runFor(Duration.ofSeconds(5));
+        sim.nowMs += DEADLINE.toMillis();
+        leader.run();
+
+        assertThat(archive.packsWithDeadBytes()).allMatch(usage -> usage.isUnused());
+        assertThat(leader.problems.isUnavailable()).isFalse();
+    }
+
+    @Test
     void theLossOfAPagedPackIsAccepted() throws IOException {
         fill();
         Pack lost = archive.neededPacks().get(5);
