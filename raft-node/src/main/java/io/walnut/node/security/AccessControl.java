@@ -10,6 +10,7 @@ import io.walnut.reload.Reloading;
 import io.walnut.wal.logs.AccessTable;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.time.Instant;
@@ -94,8 +95,14 @@ public final class AccessControl implements AutoCloseable {
         Reloading<AccessRules> rules = security.accessFile().isEmpty()
                 ? null
                 : new Reloading<>(
-                        (watch, previous) ->
-                                AccessFile.read(security.accessFile().orElseThrow(), watch, previous),
+                        (watch, previous) -> {
+                            Path file = security.accessFile().orElseThrow();
+                            AccessRules read = AccessFile.read(file, watch, previous);
+                            if (certificates != null) {
+                                certificates.get().requireSharedNotRevoked(read.revokedSerials(), file);
+                            }
+                            return read;
+                        },
                         AccessRules::warning);
         AuditLog audit = security.auditFile().isEmpty()
                 ? AuditLog.NONE

@@ -7,6 +7,7 @@ import io.walnut.node.security.CertificateExpiry.Use;
 import io.walnut.pem.Pem;
 import io.walnut.pem.TlsIdentity;
 import java.io.IOException;
+import java.math.BigInteger;
 import java.net.InetAddress;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
@@ -50,6 +51,7 @@ public final class Certificates {
 
     private final List<X509Certificate> chain;
     private final PrivateKey key;
+    private final boolean isShared;
     private final Set<TrustAnchor> authorities;
     /** The earliest first. */
     private final List<CertificateExpiry> expiries;
@@ -66,7 +68,9 @@ public final class Certificates {
         key = identity.key();
         expiries = expiries(chain, trusted);
         try {
-            requireNode(verify(chain, now), nodeId);
+            Principal own = verify(chain, now);
+            requireNode(own, nodeId);
+            isShared = own.name().equals("*");
             requireUsage(chain.getFirst(), SERVER_AUTH, "serverAuth");
         } catch (AccessRefusedException e) {
             throw new IOException(files.certificate() + ": " + e.getMessage(), e);
@@ -150,6 +154,17 @@ public final class Certificates {
             warnings.accept("every user of this machine may read " + files.key() + "; set its mode to 0600");
         }
         return found;
+    }
+
+    /** Throws if an access file revokes the certificate that all nodes share, because they would then refuse each other. */
+    void requireSharedNotRevoked(Set<BigInteger> serials, Path accessFile) throws IOException {
+        for (X509Certificate each : chain) {
+            if (isShared && serials.contains(each.getSerialNumber())) {
+                throw new IOException(
+                        accessFile + " revokes " + named(each)
+                                + ", which all nodes use, so the cluster would stop; give the nodes a new certificate, and the file then takes effect");
+            }
+        }
     }
 
     public List<X509Certificate> chain() {

@@ -218,6 +218,28 @@ class CertificatesTest {
     }
 
     @Test
+    void theSharedCertificateIsRevokedOnlyOnceItHasBeenReplaced() throws Exception {
+        cluster.authority.issue(files, "peer:*", SecureCluster.HOSTS);
+        cluster.access("revoked: []");
+        try (AccessControl access = start()) {
+            var old = access.certificates().chain();
+            cluster.access("revoked: [serial:%X]".formatted(old.getFirst().getSerialNumber()));
+            access.poll();
+            access.poll();
+            access.verify(old).check();
+            assertThat(access.warnings()).anyMatch(warning -> warning.contains("cannot reload its access file"));
+            assertThatThrownBy(this::start).hasMessageContaining("which all nodes use");
+
+            cluster.authority.issue(files, "peer:*", SecureCluster.HOSTS);
+            access.poll();
+            access.poll();
+            assertThatThrownBy(() -> access.verify(old).check()).hasMessageContaining("is revoked");
+            assertThat(access.warnings()).isEmpty();
+            assertThat(access.whyNotReady()).isEmpty();
+        }
+    }
+
+    @Test
     void aNodeWithTheSharedCertificateIsRevokedByItsIdAlone() throws Exception {
         cluster.authority.issue(files, "peer:*", SecureCluster.HOSTS);
         cluster.access("revoked: [peer:n3]");
