@@ -12,7 +12,6 @@ import java.security.MessageDigest;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
@@ -207,11 +206,9 @@ class ArchiveTest {
                 .hasSize(1)
                 .isSubsetOf(filesIn(home.resolve("lib")));
 
-        int[] ports = OrdersExample.freePorts();
-        String endpoint = "127.0.0.1:" + ports[0];
-        Process node = startNode(ports[0], ports[1], ports[2]);
+        SingleNode node = SingleNode.start(home, directory.resolve("data"));
+        String endpoint = node.endpoint();
         try {
-            // The client retries until the node is ready.
             run(
                     jdk17,
                     java17,
@@ -244,7 +241,7 @@ class ArchiveTest {
             assertThat(run(jdk17, java17, "-cp", home + "/lib/*", program, endpoint))
                     .isEqualTo("1");
         } finally {
-            node.destroyForcibly().waitFor();
+            node.process().destroyForcibly().waitFor();
         }
     }
 
@@ -269,24 +266,6 @@ class ArchiveTest {
             throw new AssertionError(missing);
         }
         return abort(missing);
-    }
-
-    private static Process startNode(int clientPort, int peerPort, int httpPort) throws IOException {
-        ProcessBuilder node = command(JAVA_25, home.resolve("bin/walnut"), "server");
-        node.environment()
-                .putAll(Map.of(
-                        "WALNUT_NODE_ID", "n1",
-                        "WALNUT_CLUSTER_ID", "release",
-                        "WALNUT_NODE_BIND_HOST", "127.0.0.1",
-                        "WALNUT_DATA_DIR", directory + "/data",
-                        "WALNUT_PEERS", "n1=127.0.0.1:" + peerPort + ":" + clientPort,
-                        "WALNUT_CLIENT_PORT", "" + clientPort,
-                        "WALNUT_PEER_PORT", "" + peerPort,
-                        "WALNUT_HTTP_PORT", "" + httpPort,
-                        "WALNUT_TLS_ALLOW_PLAINTEXT", "true"));
-        return node.redirectErrorStream(true)
-                .redirectOutput(Path.of("target/node.log").toFile())
-                .start();
     }
 
     /** Returns the standard output of a program, which must succeed. */
