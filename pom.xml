@@ -1,6 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
-         xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 https://maven.apache.org/xsd/maven-4.0.0.xsd">
+         xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 https://maven.apache.org/xsd/maven-4.0.0.xsd"
+         child.project.url.inherit.append.path="false">
   <modelVersion>4.0.0</modelVersion>
 
   <groupId>io.walnut</groupId>
@@ -15,6 +16,16 @@
       <url>https://www.apache.org/licenses/LICENSE-2.0.txt</url>
     </license>
   </licenses>
+  <url>${walnut.url}</url>
+  <scm child.scm.url.inherit.append.path="false" child.scm.connection.inherit.append.path="false">
+    <url>${walnut.url}</url>
+    <connection>scm:git:${walnut.url}</connection>
+  </scm>
+  <developers>
+    <developer>
+      <name>The Walnut authors</name>
+    </developer>
+  </developers>
 
   <modules>
     <module>client</module>
@@ -34,6 +45,8 @@
   <properties>
     <!-- The version of Walnut. A release sets it on the command line: CONTRIBUTING.md -->
     <revision>0.6.0-SNAPSHOT</revision>
+    <!-- The address of the repository, which Maven Central demands. A release sets it, too. -->
+    <walnut.url/>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-11-21T00:00:00Z</project.build.outputTimestamp>
     <maven.compiler.release>25</maven.compiler.release>
@@ -41,6 +54,7 @@
     <maven.javadoc.skip>true</maven.javadoc.skip>
     <!-- Packages to leave out of it, separated by colons. -->
     <internal.packages/>
+    <documented.files>**/*.java</documented.files>
     <!-- ModiTect refuses the jar of an earlier build, to which it has already added the descriptor of the module. -->
     <modularJar.recreate>true</modularJar.recreate>
     <!-- The fonts would add 4 MB to each jar. -->
@@ -883,6 +897,9 @@
               <legacyMode>true</legacyMode>
               <additionalJOption>-J-XX:TieredStopAtLevel=1</additionalJOption>
               <additionalOptions>${javadoc.option}</additionalOptions>
+              <sourceFileIncludes>
+                <sourceFileInclude>${documented.files}</sourceFileInclude>
+              </sourceFileIncludes>
               <excludePackageNames>${internal.packages}</excludePackageNames>
             </configuration>
             <executions>

@@ -13,6 +13,11 @@
   <name>Walnut chaos tests</name>
   <description>Workloads, faults, histories and checkers that prove the promise.</description>
 
+  <properties>
+    <maven.javadoc.skip>false</maven.javadoc.skip>
+    <documented.files>io/walnut/chaos/sim/*.java</documented.files>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.walnut</groupId>

@@ -13,6 +13,11 @@
   <name>Walnut node</name>
   <description>The server: Raft replication of named logs over the WAL engine.</description>
 
+  <properties>
+    <maven.javadoc.skip>false</maven.javadoc.skip>
+    <documented.files>io/walnut/node/EmbeddedWalnut.java</documented.files>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.walnut</groupId>

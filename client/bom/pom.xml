@@ -16,9 +16,20 @@
       <url>https://www.apache.org/licenses/LICENSE-2.0.txt</url>
     </license>
   </licenses>
+  <url>${walnut.url}</url>
+  <scm>
+    <url>${walnut.url}</url>
+    <connection>scm:git:${walnut.url}</connection>
+  </scm>
+  <developers>
+    <developer>
+      <name>The Walnut authors</name>
+    </developer>
+  </developers>
 
   <properties>
     <revision>0.6.0-SNAPSHOT</revision>
+    <walnut.url/>
   </properties>
 
   <dependencyManagement>

@@ -80,14 +80,6 @@ class ArchiveTest {
                 .contains("your program: the check exited with 0");
     }
 
-    @ParameterizedTest
-    @CsvSource({"walnut-raft-node, io/walnut/node/EmbeddedWalnut", "walnut-chaos-tests, io/walnut/chaos/sim/SimCluster"
-    })
-    void embeddedLogsAndTheSimulationKitHaveClassesAndSources(String artifact, String type) throws Exception {
-        assertThat(entries(artifact(artifact, ".jar"))).contains(type + ".class");
-        assertThat(entries(artifact(artifact, "-sources.jar"))).contains(type + ".java");
-    }
-
     @Test
     void unusedLibrariesAreLeftOut() throws Exception {
         assertThat(filesIn(home.resolve("lib")))
@@ -142,7 +134,9 @@ class ArchiveTest {
 
     @ParameterizedTest
     @CsvSource({
+        "walnut-chaos-tests, io/walnut/chaos/sim/SimCluster",
         "walnut-client, io/walnut/client/Walnut",
+        "walnut-raft-node, io/walnut/node/EmbeddedWalnut",
         "walnut-spring-boot-starter, io/walnut/spring/WalnutCustomizer",
         "walnut-testcontainers, io/walnut/testcontainers/WalnutContainer",
         "walnut-wal, io/walnut/wal/Wal",
