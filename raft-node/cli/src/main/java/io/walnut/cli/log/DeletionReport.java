@@ -3,6 +3,7 @@ package io.walnut.cli.log;
 import io.walnut.client.DeletedLog;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
+import io.walnut.wal.logs.StateVersion;
 import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -39,7 +40,7 @@ record DeletionReport(
     static DeletionReport after(Walnut walnut, String name, OptionalLong id) {
         var unknown = new DeletionReport(name, id, null, null);
         try {
-            return id.isEmpty()
+            return id.isEmpty() || lacksList(walnut)
                     ? unknown
                     : walnut.listDeleted(name).stream()
                             .filter(log -> log.id() == id.getAsLong()
@@ -50,6 +51,15 @@ record DeletionReport(
                             .orElse(new DeletionReport(name, id, false, null));
         } catch (WalnutException e) {
             return unknown;
+        }
+    }
+
+    /** A node before release 0.5.0 cannot list deleted logs, and the client would try the other nodes until its deadline. */
+    private static boolean lacksList(Walnut walnut) {
+        try {
+            return walnut.status().stateVersion() < StateVersion.SOFT_DELETES;
+        } catch (WalnutException.PermissionDenied e) {
+            return false;
         }
     }
 
