@@ -15,6 +15,7 @@ import java.net.SocketException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** What is said when no node can serve. */
@@ -132,6 +133,7 @@ class UnreachableTest {
     }
 
     @Test
+    @Tag("full")
     void eachKindOfCallSaysWhatItWaitsFor() throws IOException {
         List<String> said = new CopyOnWriteArrayList<>();
         try (Socket port = refusingPort();

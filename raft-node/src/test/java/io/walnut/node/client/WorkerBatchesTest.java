@@ -38,11 +38,13 @@ import java.util.function.Function;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Callbacks, smaller batches, results with keys, and dead letters. */
+@Tag("full")
 class WorkerBatchesTest extends WithNode {
     private static final byte[] KEY = {1};
 

@@ -26,6 +26,7 @@ import org.apache.ratis.proto.RaftProtos.StateMachineLogEntryProto;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.LogEntryHeader;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -94,6 +95,7 @@ class VisibleEntriesTest {
     }
 
     @Test
+    @Tag("full")
     void writesBypassThePageCacheWhileReadersFindTheirEntriesInMemory() throws Exception {
         try (Wal wal = Wal.open(new FaultyStorage(), WalOptions.defaults().withSizes(8 << 20, 2 << 20, 8 << 20))) {
             var now = new AtomicLong();
