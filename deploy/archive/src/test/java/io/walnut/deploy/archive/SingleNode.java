@@ -31,7 +31,6 @@ record SingleNode(Process process, String endpoint) {
                         "" + ports[2],
                         "WALNUT_TLS_ALLOW_PLAINTEXT",
                         "true"));
-        node.environment().put("WALNUT_AOT_CACHE", "off");
         node.redirectErrorStream(true)
                 .redirectOutput(ProcessBuilder.Redirect.appendTo(
                         Path.of("target/node.log").toFile()));
