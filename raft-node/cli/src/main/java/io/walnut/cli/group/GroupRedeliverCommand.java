@@ -34,7 +34,6 @@ final class GroupRedeliverCommand extends LetterCommand {
             description = "Deliver a record even if the group may have processed it since its letter, as after a seek.")
     boolean force;
 
-    private final Map<String, List<ConsumerGroups.Reread>> rereads = new HashMap<>();
     private boolean needsWorkers;
 
     GroupRedeliverCommand(Terminal terminal) {
@@ -43,9 +42,7 @@ final class GroupRedeliverCommand extends LetterCommand {
 
     @Override
     protected void run(Walnut walnut) throws IOException {
-        ConsumerGroups.Description description = walnut.groups().describe(group);
-        description.positions().forEach(at -> rereads.put(at.log(), at.rereads()));
-        ConsumerGroups.Summary found = description.summary();
+        ConsumerGroups.Summary found = walnut.groups().describe(group).summary();
         if (found.topics().contains(letters) && !found.deadLetterLogs().contains(letters)) {
             throw new BadInputException("group '" + Printable.of(group) + "' reads '" + letters
                     + "'; expected the log with its dead letters"
@@ -89,7 +86,8 @@ final class GroupRedeliverCommand extends LetterCommand {
                                 + "' is compacted by key, so the workers would get an old value after the newer ones",
                         "stop them, let them read again from there with 'walnut group seek " + ShellWord.of(group) + " "
                                 + letter.offset() + " --log " + letter.log()
-                                + "', and pass over the letters with --skip");
+                                + "', and pass over the letters of that log with --skip",
+                        "compacted " + letter.log());
             }
             // A record that is younger than its letter belongs to a later log of the name.
             if (origins.record(letter, stored)
@@ -97,14 +95,19 @@ final class GroupRedeliverCommand extends LetterCommand {
                     .isEmpty()) {
                 throw new BadLetterException(
                         "its record in log '" + letter.log() + "' is gone, or you may not read it",
-                        "append the letter's copy to another log with 'walnut group replay --to', or pass over such letters with --skip");
+                        "append the letter's copy to another log with 'walnut group replay --to', or pass over such letters with --skip",
+                        "gone");
             }
-            if (!force
-                    && rereads.getOrDefault(letter.log(), List.of()).stream()
-                            .anyMatch(reread -> reread.mayHaveProcessed(letter, stored.timestamp()))) {
-                throw new BadLetterException(
-                        "the group may have processed that record since, because it has been moved back, created anew, undeleted or restored, or the cluster upgraded",
-                        "if it has not, add --force to deliver such records; if it has, add --skip to pass over their letters for good");
+            if (origins.mayHaveProcessed(letter, stored)) {
+                if (isSuperseded(letter, stored)) {
+                    return;
+                }
+                if (!force) {
+                    throw new BadLetterException(
+                            "the group may have processed that record since, because it has been moved back, created anew, undeleted or restored, or the cluster upgraded",
+                            "if it has not, add --force to deliver such records; if it has, add --skip to pass over their letters for good",
+                            "processed");
+                }
             }
             if (count == STEP_RECORDS) {
                 flush(stored.offset());

@@ -48,6 +48,7 @@ final class GroupReplayCommand extends LetterCommand {
     boolean force;
 
     private long unchecked;
+    private long doubtful;
 
     /**
      * A record to replay.
@@ -83,6 +84,10 @@ final class GroupReplayCommand extends LetterCommand {
         run(logs.stream()
                 .map(log -> new LogReplay(walnut, origins, log, target))
                 .toList());
+        if (doubtful > 0) {
+            warn("letters whose records the group may have processed since, after a seek, a restore or an upgrade: "
+                    + doubtful);
+        }
         if (unchecked > 0) {
             warn("letters that could not be compared with their records, which are gone or not readable: " + unchecked);
         }
@@ -134,6 +139,12 @@ final class GroupReplayCommand extends LetterCommand {
             Original original = original(letter, stored);
             requireNoRepeatInHistory(original);
             requireValidDueTime(original.record);
+            if (target == null && !original.holder.equals(name) && origins.mayHaveProcessed(letter, stored)) {
+                if (isSuperseded(letter, stored)) {
+                    return;
+                }
+                doubtful++;
+            }
             if (pending.size() == STEP_RECORDS || pendingBytes + original.sizeBytes() > STEP_BYTES) {
                 flush(stored.offset());
             }
@@ -152,7 +163,8 @@ final class GroupReplayCommand extends LetterCommand {
                 throw new BadLetterException(
                         "log '" + original.target
                                 + "' keeps the history of its keys, which would then have the record twice or out of order",
-                        "use 'walnut group redeliver' while the log has the record, replay into another log with --to, or pass over such letters with --skip");
+                        "use 'walnut group redeliver' while the log has the record, replay into another log with --to, or pass over such letters with --skip",
+                        "history");
             }
         }
 

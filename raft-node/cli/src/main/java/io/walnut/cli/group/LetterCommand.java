@@ -51,7 +51,8 @@ abstract class LetterCommand extends ClientCommand {
 
     @Option(
             names = "--skip",
-            description = "Report and skip the letters that are refused, instead of stopping at the first one.")
+            description =
+                    "Report and skip the letters that are refused, instead of stopping at the first one. Stops again at a letter that needs another decision.")
     boolean skip;
 
     @Option(
@@ -67,9 +68,15 @@ abstract class LetterCommand extends ClientCommand {
 
     private final String verb;
     private final Map<String, Long> targets = new TreeMap<>();
+    private List<LogDetails> letterLogs = List.of();
+    private @Nullable LastLetters lastLetters;
     private @Nullable String otherGroup;
     private long done;
     private long skipped;
+    private long superseded;
+
+    /** The one decision that {@code --skip} makes in this run: that of the first refused letter, which a run without it has shown. */
+    private @Nullable String skippedDecision;
 
     /** @param verb the name of the command, whose past tense ends with "ed" */
     LetterCommand(Terminal terminal, String verb) {
@@ -79,7 +86,9 @@ abstract class LetterCommand extends ClientCommand {
 
     /** Returns the dead-letter logs as they are now. A record that fails again becomes a new letter, which this run must leave alone. */
     final List<LogDetails> letterLogs(Walnut walnut) {
-        return Partitions.orLog(walnut, letters).stream().map(walnut::details).toList();
+        letterLogs =
+                Partitions.orLog(walnut, letters).stream().map(walnut::details).toList();
+        return letterLogs;
     }
 
     /** Runs the passes, and prints what they have done. */
@@ -103,11 +112,14 @@ abstract class LetterCommand extends ClientCommand {
             warn("to return to skipped letters, run 'walnut group seek " + ShellWord.of(CURSOR_PREFIX + group)
                     + " OFFSET --log LOG'; that also repeats the letters after them");
         }
+        if (superseded > 0) {
+            warn(superseded + " letters are left out, because their records have failed again and have later letters");
+        }
         if (done == 0 && otherGroup != null) {
             warn("there are no new letters of '" + Printable.of(group) + "', but some of '" + Printable.of(otherGroup)
                     + "'");
         }
-        if (done == 0 && skipped == 0 && otherGroup == null) {
+        if (done == 0 && skipped + superseded == 0 && otherGroup == null) {
             warn("there are no new letters; the cursor '" + cursor + "' marks how far earlier runs have got");
         }
         Map<String, @Nullable Object> fields = new LinkedHashMap<>();
@@ -150,9 +162,24 @@ abstract class LetterCommand extends ClientCommand {
         /** Takes the step for the added letters, which are all below {@code next}. Does nothing if there are none. */
         abstract void flush(long next) throws IOException;
 
+        /** Returns whether a later letter stands for the same record, so that this one is to be left out. */
+        final boolean isSuperseded(DeadLetter letter, StoredRecord stored) throws BadInputException {
+            if (lastLetters == null) {
+                lastLetters = new LastLetters(walnut, group, letterLogs);
+            }
+            boolean hasLater = lastLetters.hasLater(letter, name, stored);
+            superseded += hasLater ? 1 : 0;
+            return hasLater;
+        }
+
         private void run() throws IOException {
-            try (LogReader reader =
-                    walnut.read(name, Math.max(position, log.log().startOffset()))) {
+            if (position < log.log().startOffset()) {
+                warn("offsets " + position + " to " + (log.log().startOffset() - 1) + " of '" + name
+                        + "' have been trimmed; any letters of this group there were never used");
+            }
+            try (fromBackup;
+                    LogReader reader =
+                            walnut.read(name, Math.max(position, log.log().startOffset()))) {
                 for (StoredRecord letter; (letter = reader.next()) != null && letter.offset() < log.stableOffset(); ) {
                     try {
                         add(letter);
@@ -163,7 +190,7 @@ abstract class LetterCommand extends ClientCommand {
                 }
             }
             flush(log.stableOffset());
-            if ((skipped > 0 || passesOtherGroups) && position < log.stableOffset() && !dryRun) {
+            if ((skipped + superseded > 0 || passesOtherGroups) && position < log.stableOffset() && !dryRun) {
                 List<Appended> _ = walnut.appendAll(List.of(), move(log.stableOffset()));
             }
         }
@@ -195,12 +222,27 @@ abstract class LetterCommand extends ClientCommand {
             recordsByLog.forEach((target, records) -> targets.merge(target, (long) records, Long::sum));
         }
 
+        /** Stores that the letters before a refused one have been skipped, so that the next run begins with that one. */
+        private void stopAt(long offset) {
+            if (skipped > 0 && position < offset && !dryRun) {
+                List<Appended> _ = walnut.appendAll(List.of(), move(offset));
+            }
+        }
+
         final void skip(long offset, Exception reason) throws BadInputException {
             String letter = "the letter at offset " + offset + " of '" + name + "': "
                     + Printable.of(shortened(String.valueOf(reason.getMessage())));
             String advice = reason instanceof BadLetterException bad && bad.remedy != null ? bad.remedy : advice();
-            if (!skip && advice != null) {
-                throw new BadInputException("cannot " + verb + " " + letter + "; " + advice);
+            if (advice != null) {
+                String decision = reason instanceof BadLetterException bad ? bad.decision : "";
+                if (!skip || (skippedDecision != null && !skippedDecision.equals(decision))) {
+                    stopAt(offset);
+                    throw new BadInputException("cannot " + verb + " " + letter + "; " + advice
+                            + (skip
+                                    ? ". This run has skipped letters for another reason; a new run with --skip passes over these"
+                                    : ""));
+                }
+                skippedDecision = decision;
             }
             warn((dryRun ? "would skip " : "skipping ") + letter);
             skipped++;

@@ -2,6 +2,7 @@ package io.walnut.cli.group;
 
 import io.walnut.cli.log.Partitions;
 import io.walnut.cli.output.BadInputException;
+import io.walnut.client.ConsumerGroups;
 import io.walnut.client.DeadLetter;
 import io.walnut.client.LogDetails;
 import io.walnut.client.LogReader;
@@ -36,6 +37,7 @@ final class LetterOrigins {
     private final boolean unrestricted;
     private final Map<String, LogDetails> confirmed = new HashMap<>();
     private final Set<String> queues = new HashSet<>();
+    private @Nullable Map<String, List<ConsumerGroups.Reread>> rereads;
 
     /** Says why one letter cannot be used. The message may quote the letter. */
     static final class BadLetterException extends Exception {
@@ -44,13 +46,21 @@ final class LetterOrigins {
         /** What the operator can do about a letter that is probably genuine, or null for any other letter. */
         final @Nullable String remedy;
 
+        /** Names the question that the operator must answer before the letter is skipped. Letters with the same one are skipped together. */
+        final String decision;
+
         BadLetterException(String reason) {
             this(reason, null);
         }
 
         BadLetterException(String reason, @Nullable String remedy) {
+            this(reason, remedy, "");
+        }
+
+        BadLetterException(String reason, @Nullable String remedy, String decision) {
             super(reason);
             this.remedy = remedy;
+            this.decision = decision;
         }
     }
 
@@ -119,9 +129,10 @@ final class LetterOrigins {
         if (!log.cursors().containsKey(group)) {
             throw new BadLetterException("it names log '" + name + "', which group '" + group + "' does not read");
         }
-        if (!maySendLettersHere(name)) {
+        if (!maySendLettersHere(name) && !named.contains(name)) {
             throw new BadLetterException(
-                    "it names log '" + name + "', whose queue does not send its dead letters to '" + letters + "'");
+                    "it names log '" + name + "', whose queue does not send its dead letters to '" + letters
+                            + "'. If they are its letters, as after an undelete or a restore under another name, name that log or its topic with --log");
         }
         return log;
     }
@@ -149,6 +160,18 @@ final class LetterOrigins {
             throw new BadInputException("the letters of group '" + group + "' can come from several logs ("
                     + String.join(", ", origins) + "); name each log or topic that may get records with --log");
         }
+    }
+
+    /** Returns whether the group may have processed the record since its letter, because it has been moved back over it. */
+    boolean mayHaveProcessed(DeadLetter letter, StoredRecord stored) {
+        if (rereads == null) {
+            rereads = new HashMap<>();
+            for (ConsumerGroups.Position at : walnut.groups().describe(group).positions()) {
+                rereads.put(at.log(), at.rereads());
+            }
+        }
+        return rereads.getOrDefault(letter.log(), List.of()).stream()
+                .anyMatch(reread -> reread.mayHaveProcessed(letter, stored.timestamp()));
     }
 
     /** Returns the record that a letter names, or empty if it is gone or the operator may not read it. */

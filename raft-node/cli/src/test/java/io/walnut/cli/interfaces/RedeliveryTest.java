@@ -288,7 +288,7 @@ class RedeliveryTest {
         walnut.delete("restored.dead");
         ports.cli("", "backup restore-log " + backups + " restored.dead --as restored.dead");
         assertThat(ports.run("", redeliver("restored") + " --restored").err())
-                .contains("is a copy of the deleted log 'restored.dead'", "walnut log purge");
+                .contains("is a copy of the deleted 'restored.dead'", "walnut log undelete restored.dead --id");
         ports.cli("", "log purge restored.dead");
 
         for (String command : List.of(redeliver("restored"), "group replay restored restored.dead")) {
@@ -343,6 +343,40 @@ class RedeliveryTest {
     }
 
     @Test
+    void skippingTheLettersOfOneLogKeepsThoseOfAnother() throws Exception {
+        walnut.createLog("prices.dead");
+        walnut.partitioned("prices").create(2, LogSettings.KEEP_ALL.withCompactByKey(true));
+        List.of("prices/0", "prices/1").forEach(log -> walnut.append(log, record(log)));
+        try (Worker _ = worker("prices").deadLetters("prices.dead", 1).startForEach((_, _) -> {
+            throw new IOException("a bug");
+        })) {
+            await(() -> walnut.describe("prices.dead").endOffset() == 2);
+        }
+        assertThat(ports.run("", redeliver("prices") + " --skip").err())
+                .contains("skipping the letter at offset 0", "cannot redeliver the letter at offset 1");
+        assertThat(group("prices").lettersToReplay()).isOne();
+        assertThat(ports.cli(redeliver("prices") + " --skip").path("skipped").asInt())
+                .isOne();
+    }
+
+    @Test
+    void aQueueGetsTheLettersOfALogThatHasReturnedUnderAnotherName() throws Exception {
+        create("moved", LogSettings.KEEP_ALL, "poison");
+        JobQueue queue = walnut.queue("moved", "moved");
+        queue.create(QueueSettings.DEFAULTS.withDeadLetterLog("moved.dead"));
+        queue.reject(List.of(queue.take(1, LEASE).getFirst().receipt()), "a bug");
+        await(() -> walnut.describe("moved.dead").endOffset() == 1);
+        walnut.delete("moved.dead");
+        ports.cli("", "log undelete moved.dead --as older");
+
+        assertThat(ports.run("", "group redeliver moved older").err()).contains("with --log");
+        assertThat(ports.cli("group redeliver moved older --log moved")
+                        .path("redelivered")
+                        .asInt())
+                .isOne();
+    }
+
+    @Test
     void aLetterOfAnotherLogOfTheNameDoesNotReachAnUndeletedOne() throws Exception {
         create("twice", LogSettings.KEEP_ALL, "tick");
         long id = walnut.describe("twice").id();
@@ -391,7 +425,7 @@ class RedeliveryTest {
     }
 
     @Test
-    void aQueueThatWasMovedBackRefusesItsOlderLetters() throws Exception {
+    void aJobThatHasFailedAgainAfterASeekIsDeliveredOnce() throws Exception {
         create("again", LogSettings.KEEP_ALL, "poison");
         JobQueue queue = walnut.queue("again", "again");
         queue.create(QueueSettings.DEFAULTS.withDeadLetterLog("again.dead"));
@@ -401,9 +435,12 @@ class RedeliveryTest {
             long expected = letters;
             await(() -> walnut.describe("again.dead").endOffset() == expected);
         }
-        var result = ports.cli(redeliver("again") + " --skip");
-        assertThat(result.path("skipped").asInt()).isOne();
-        assertThat(result.path("redelivered").asInt()).isOne();
+        assertThat(ports.cli("group replay again again.dead --dry-run")
+                        .path("to_replay")
+                        .asInt())
+                .isOne();
+        assertThat(ports.cli(redeliver("again")).path("redelivered").asInt()).isOne();
+        assertThat(group("again").lettersToReplay()).isZero();
     }
 
     @Test

@@ -121,7 +121,8 @@ public final class LogOperations {
                 ServiceOperation.DESCRIBE,
                 name,
                 () -> description(
-                        lookup.find(call, name, Command.ANY_LOG, consistency).name()));
+                        lookup.find(call, name, Command.ANY_LOG, consistency).name(),
+                        original -> call.may(ServiceOperation.DESCRIBE, original)));
     }
 
     /** Returns the number of records in a log that another operation has returned, without trimmed and compacted ones. */
@@ -291,7 +292,7 @@ public final class LogOperations {
         }
     }
 
-    private LogDescription description(String name) throws ServiceException {
+    private LogDescription description(String name, Predicate<String> visible) throws ServiceException {
         LogDetails details = LogLookup.fromIndex(name, () -> replica.details(name));
         LogInfo log = details.info();
         List<LogDescription.CursorLag> cursors = new ArrayList<>();
@@ -306,13 +307,13 @@ public final class LogOperations {
                 replica.stableOffset(log),
                 replica.archived(log.id()),
                 WebHook.in(replica.logs().attributes(log.id())),
-                replica.logs().restored(log.id()));
+                replica.logs().restored(log.id()).showing(visible));
     }
 
     @ServiceInternal
     public LogDescription descriptionAfterChange(String name) throws ServiceException {
         try {
-            return description(name);
+            return description(name, _ -> false);
         } catch (ServiceException e) {
             throw e.code() == Code.NODE_FAILED
                     ? new ServiceException.Plain(e.code(), String.valueOf(e.getMessage()), true)

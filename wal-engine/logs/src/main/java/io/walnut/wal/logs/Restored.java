@@ -1,6 +1,7 @@
 package io.walnut.wal.logs;
 
 import java.util.List;
+import java.util.function.Predicate;
 
 /**
  * Describes the records that a log has got from a backup.
@@ -9,6 +10,15 @@ import java.util.List;
  * @param originals the logs of this cluster of which it is a copy, if they exist or can be undeleted
  */
 public record Restored(long endOffset, List<Original> originals) {
-    /** A log, with the id by which an undelete returns it, or 0 if it is not deleted. */
+    /** A log, with 0 as its id. If it is deleted, the name and the id are those that an undelete takes. */
     public record Original(String name, long deletionId) {}
+
+    /** Returns this without the names and ids of the originals that a caller may not know. */
+    public Restored showing(Predicate<String> visible) {
+        return new Restored(
+                endOffset,
+                originals.stream()
+                        .map(each -> visible.test(each.name) ? each : new Original("", 0))
+                        .toList());
+    }
 }

@@ -165,8 +165,11 @@ public final class Logs implements LogSeries.Logs {
                 Deletion deletion = log.deletion();
                 deletedLogs
                         .keptName(id)
-                        .ifPresent(name ->
-                                originals.add(new Restored.Original(name, deletion == null ? 0 : deletion.id())));
+                        .ifPresent(name -> originals.add(
+                                deletion == null
+                                        ? new Restored.Original(name, 0)
+                                        : new Restored.Original(
+                                                DeletedLogs.named(deletion, log).name(), deletion.id())));
             }
         }
         return new Restored(origin.endOffset(), originals);

@@ -1,0 +1,84 @@
+package io.walnut.cli.group;
+
+import com.google.common.hash.HashCode;
+import com.google.common.hash.Hashing;
+import io.walnut.cli.output.BadInputException;
+import io.walnut.client.DeadLetter;
+import io.walnut.client.LogDetails;
+import io.walnut.client.LogReader;
+import io.walnut.client.ReadOptions;
+import io.walnut.client.StoredRecord;
+import io.walnut.client.Walnut;
+import java.nio.charset.StandardCharsets;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BinaryOperator;
+
+/**
+ * Knows the last letter of each record. A group that is moved back can give a record up a second time, and using both letters would repeat
+ * it. Letters that have been used count too, so an interrupted run changes nothing.
+ */
+final class LastLetters {
+    private static final int MAX_RECORDS = 2_000_000;
+    private static final Comparator<Place> BY_TIME =
+            Comparator.comparingLong(Place::timeMs).thenComparing(Place::log).thenComparingLong(Place::offset);
+
+    private final Map<HashCode, Place> last = new HashMap<>();
+
+    private record Place(long timeMs, String log, long offset) {
+        Place(String log, StoredRecord letter) {
+            this(letter.timestamp().toEpochMilli(), log, letter.offset());
+        }
+    }
+
+    LastLetters(Walnut walnut, String group, List<LogDetails> logs) throws BadInputException {
+        for (LogDetails log : logs) {
+            String name = log.log().name();
+            try (LogReader reader = walnut.read(
+                    name,
+                    ReadOptions.from(log.log().startOffset()).skipTrimmed().skipLost())) {
+                for (StoredRecord stored; (stored = reader.next()) != null && stored.offset() < log.stableOffset(); ) {
+                    add(group, name, stored);
+                }
+            }
+        }
+    }
+
+    private void add(String group, String log, StoredRecord stored) throws BadInputException {
+        DeadLetter letter;
+        try {
+            letter = DeadLetter.of(stored);
+        } catch (IllegalArgumentException e) {
+            return; // the command reports it when it gets there
+        }
+        if (letter.group().equals(group)) {
+            last.merge(record(letter, stored), new Place(log, stored), BinaryOperator.maxBy(BY_TIME));
+        }
+        if (last.size() > MAX_RECORDS) {
+            throw new BadInputException("cannot compare the letters of more than " + MAX_RECORDS
+                    + " records; trim the letters that have been used, or name one partition");
+        }
+    }
+
+    boolean hasLater(DeadLetter letter, String log, StoredRecord stored) {
+        var own = new Place(log, stored);
+        return BY_TIME.compare(last.getOrDefault(record(letter, stored), own), own) > 0;
+    }
+
+    /** Includes the content, so that a letter which does not match its record cannot take the place of one that does. */
+    private static HashCode record(DeadLetter letter, StoredRecord stored) {
+        byte[] key = stored.key().orElse(new byte[0]);
+        return Hashing.sha256()
+                .newHasher()
+                .putLong(letter.offset())
+                .putBoolean(letter.complete())
+                .putInt(stored.key().isPresent() ? key.length : -1)
+                .putBytes(key)
+                .putInt(stored.value().length)
+                .putBytes(stored.value())
+                .putString(letter.log(), StandardCharsets.UTF_8)
+                .hash();
+    }
+}
