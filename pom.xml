@@ -892,6 +892,8 @@
             <version>3.11.2</version>
             <configuration>
               <doclint>none</doclint>
+              <!-- It would start a build of each module that has no Javadoc. -->
+              <detectOfflineLinks>false</detectOfflineLinks>
               <quiet>true</quiet>
               <!-- The class path, although the jars have module names. -->
               <legacyMode>true</legacyMode>
