@@ -2,6 +2,7 @@ package io.walnut.node.security;
 
 import io.walnut.node.config.ConfigException;
 import io.walnut.node.config.Found;
+import io.walnut.node.config.NodeConfig;
 import io.walnut.node.config.YamlFile;
 import io.walnut.text.Printable;
 import io.walnut.wal.logs.LogName;
@@ -11,6 +12,7 @@ import java.net.URI;
 import java.net.URISyntaxException;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.EnumSet;
@@ -79,8 +81,20 @@ public final class AccessFile {
 
     /** Reads a file as a starting node does, and returns its rules in words, and then its fingerprint. */
     public static List<String> check(Path file) throws ConfigException {
+        return check(file, null);
+    }
+
+    /** Checks a node's access file, also against its certificate. A fault of the certificate itself is left to {@link Certificates#check}. */
+    public static List<String> check(NodeConfig config, Instant now) throws ConfigException {
+        return check(config.security().accessFile().orElseThrow(), Certificates.ifValid(config, now));
+    }
+
+    private static List<String> check(Path file, @Nullable Certificates own) throws ConfigException {
         try {
             AccessRules rules = read(file, UnaryOperator.identity(), null);
+            if (own != null) {
+                own.requireSharedNotRevoked(rules.revokedSerials(), file);
+            }
             return Stream.concat(rules.lines().stream(), Stream.of("fingerprint " + rules.fingerprint()))
                     .map(Printable::of)
                     .toList();

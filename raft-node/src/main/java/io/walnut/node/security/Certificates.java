@@ -122,6 +122,17 @@ public final class Certificates {
         return read(config, watch, previous, now, problem -> LOG.warn("node={}: {}", config.nodeId(), problem));
     }
 
+    static @Nullable Certificates ifValid(NodeConfig config, Instant now) {
+        try {
+            var files = config.security().tls();
+            return files.isEmpty()
+                    ? null
+                    : new Certificates(files.get(), UnaryOperator.identity(), config.nodeId(), now);
+        } catch (IOException e) {
+            return null;
+        }
+    }
+
     /** Reads the files as a starting node does, and returns when the certificate or its CA expires. */
     public static Instant check(NodeConfig config, Instant now, Consumer<String> warnings) throws IOException {
         Certificates found = read(config, UnaryOperator.identity(), null, now, warnings);

@@ -229,6 +229,8 @@ class CertificatesTest {
             access.verify(old).check();
             assertThat(access.warnings()).anyMatch(warning -> warning.contains("cannot reload its access file"));
             assertThatThrownBy(this::start).hasMessageContaining("which all nodes use");
+            assertThatThrownBy(() -> AccessFile.check(cluster.config(1, Map.of()), Instant.now()))
+                    .hasMessageContaining("which all nodes use");
 
             cluster.authority.issue(files, "peer:*", SecureCluster.HOSTS);
             access.poll();

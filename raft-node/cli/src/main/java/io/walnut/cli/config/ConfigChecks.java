@@ -28,7 +28,7 @@ final class ConfigChecks {
                 members(config),
                 dataDirectory(config.dataDir().toAbsolutePath().normalize(), config.groupId()),
                 tls(config, now),
-                access(config)));
+                access(config, now)));
         config.tierStore().ifPresent(store -> findings.add(objectStore(store)));
         return new FindingList(findings);
     }
@@ -112,7 +112,7 @@ final class ConfigChecks {
         }
     }
 
-    private static Finding access(NodeConfig config) {
+    private static Finding access(NodeConfig config, Instant now) {
         if (config.security().accessFile().isEmpty()) {
             Finding none = Finding.ok("access file", "none");
             return config.security().tls().isEmpty()
@@ -121,9 +121,7 @@ final class ConfigChecks {
                             "every client with a certificate of the CA may do everything with logs, unless the cluster has ACLs; set access.file");
         }
         try {
-            return Finding.ok(
-                    "access file",
-                    AccessFile.check(config.security().accessFile().get()).getLast());
+            return Finding.ok("access file", AccessFile.check(config, now).getLast());
         } catch (ConfigException e) {
             return Finding.ok("access file", "refused").fail(String.valueOf(e.getMessage()));
         }

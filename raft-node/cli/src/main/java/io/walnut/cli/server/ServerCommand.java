@@ -14,6 +14,7 @@ import io.walnut.text.Secrets;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
@@ -96,7 +97,7 @@ public final class ServerCommand implements Callable<Integer> {
             NodeReport.startedWith(effective);
             NodeConfig config = effective.config();
             if (config.security().accessFile().isPresent()) {
-                var _ = AccessFile.check(config.security().accessFile().get());
+                var _ = AccessFile.check(config, Instant.now());
             }
             run(config);
             return 0;
