@@ -10,6 +10,7 @@ import io.walnut.cli.output.Terminal;
 import io.walnut.cli.queue.QueueCommand;
 import io.walnut.client.ConsumerGroups;
 import io.walnut.client.GroupState;
+import io.walnut.client.LogInfo;
 import io.walnut.client.OffsetSelector;
 import io.walnut.client.PartitionedLog;
 import io.walnut.client.Walnut;
@@ -291,12 +292,12 @@ public final class GroupCommand implements Runnable {
             ConsumerGroups groups = walnut.groups();
             String group;
             try {
-                group = fullName(groups, name, terminal);
+                group = create ? groups.describe(name).summary().name() : fullName(groups, name, terminal);
             } catch (WalnutException.LogNotFound missing) {
                 if (!create || log == null) {
                     throw missing;
                 }
-                create(walnut.partitioned(log));
+                create(walnut, walnut.partitioned(log));
                 return;
             }
             List<ConsumerGroups.Position> before = groups.describe(group).positions();
@@ -325,12 +326,20 @@ public final class GroupCommand implements Runnable {
             noteDryRun();
         }
 
-        private void create(PartitionedLog logs) throws IOException {
+        private void create(Walnut walnut, PartitionedLog logs) throws IOException {
             if (KAFKA_PREFIXES.stream().anyMatch(name::startsWith)) {
                 throw new BadInputException("only Kafka's clients can create the group '" + Printable.of(name)
                         + "'; set its offsets with them, or start one of its consumers first");
             }
             Map<String, Long> offsets = logs.offsets(to);
+            if (offsets.size() == 1) { // otherwise the cluster has chosen them
+                LogInfo only = walnut.describe(logs.logs().getFirst());
+                long offset = offsets.values().iterator().next();
+                if (offset < only.startOffset() || offset > only.endOffset()) {
+                    throw new BadInputException("found offset " + offset + ", expected " + only.startOffset() + " to "
+                            + only.endOffset() + " in '" + only.name() + "'");
+                }
+            }
             if (!dryRun) {
                 logs.commitCursor(name, offsets);
             }
