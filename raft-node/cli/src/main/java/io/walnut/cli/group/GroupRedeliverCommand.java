@@ -81,13 +81,7 @@ final class GroupRedeliverCommand extends LetterCommand {
             origins.requireNamed(letter);
             LogDetails origin = origins.log(letter);
             if (origin.settings().compactByKey() && !origins.isQueue(origin)) {
-                throw new BadLetterException(
-                        "log '" + letter.log()
-                                + "' is compacted by key, so the workers would get an old value after the newer ones",
-                        "stop them, let them read again from there with 'walnut group seek " + ShellWord.of(group) + " "
-                                + letter.offset() + " --log " + letter.log()
-                                + "', and pass over the letters of that log with --skip",
-                        "compacted " + letter.log());
+                throw inCompactedLog(letter, origin);
             }
             // A record that is younger than its letter belongs to a later log of the name.
             if (origins.record(letter, stored)
@@ -115,6 +109,23 @@ final class GroupRedeliverCommand extends LetterCommand {
             offsets.computeIfAbsent(origin.log(), _ -> new ArrayList<>()).add(letter.offset());
             count++;
             needsWorkers |= !origins.isQueue(origin);
+        }
+
+        private BadLetterException inCompactedLog(DeadLetter letter, LogDetails origin) {
+            String reason = "log '" + letter.log()
+                    + "' is compacted by key, so the workers would get an old value after the newer ones";
+            return origin.cursors().getOrDefault(group, 0L) <= letter.offset()
+                    ? new BadLetterException(
+                            reason,
+                            "they have yet to read that record again, so pass over such letters with --skip",
+                            "to be read")
+                    : new BadLetterException(
+                            reason,
+                            "stop them, let them read again from there with 'walnut group seek " + ShellWord.of(group)
+                                    + " "
+                                    + letter.offset() + " --log " + letter.log()
+                                    + "', and pass over the letters with --skip before you start them",
+                            "compacted " + letter.log());
         }
 
         @Override

@@ -139,8 +139,8 @@ final class GroupReplayCommand extends LetterCommand {
             Original original = original(letter, stored);
             requireNoRepeatInHistory(original);
             requireValidDueTime(original.record);
-            if (target == null && !original.holder.equals(name) && origins.mayHaveProcessed(letter, stored)) {
-                if (isSuperseded(letter, stored)) {
+            if (origins.mayHaveProcessed(letter, stored)) {
+                if (origins.isFromCurrentLog(letter, stored) && isSuperseded(letter, stored)) {
                     return;
                 }
                 doubtful++;

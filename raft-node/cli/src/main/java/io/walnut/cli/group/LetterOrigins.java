@@ -12,6 +12,7 @@ import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.protocol.v1.ClusterServiceGrpc;
 import io.walnut.protocol.v1.StatusRequest;
+import java.time.Instant;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -37,6 +38,7 @@ final class LetterOrigins {
     private final boolean unrestricted;
     private final Map<String, LogDetails> confirmed = new HashMap<>();
     private final Set<String> queues = new HashSet<>();
+    private final Map<String, Instant> created = new HashMap<>();
     private @Nullable Map<String, List<ConsumerGroups.Reread>> rereads;
 
     /** Says why one letter cannot be used. The message may quote the letter. */
@@ -131,8 +133,9 @@ final class LetterOrigins {
         }
         if (!maySendLettersHere(name) && !named.contains(name)) {
             throw new BadLetterException(
-                    "it names log '" + name + "', whose queue does not send its dead letters to '" + letters
-                            + "'. If they are its letters, as after an undelete or a restore under another name, name that log or its topic with --log");
+                    "it names log '" + name + "', whose queue does not send its dead letters to '" + letters + "'",
+                    "if they are its letters, as after an undelete or a restore under another name, name that log or its topic with --log",
+                    "other dead-letter log");
         }
         return log;
     }
@@ -166,12 +169,24 @@ final class LetterOrigins {
     boolean mayHaveProcessed(DeadLetter letter, StoredRecord stored) {
         if (rereads == null) {
             rereads = new HashMap<>();
-            for (ConsumerGroups.Position at : walnut.groups().describe(group).positions()) {
-                rereads.put(at.log(), at.rereads());
+            try {
+                for (ConsumerGroups.Position at :
+                        walnut.groups().describe(group).positions()) {
+                    rereads.put(at.log(), at.rereads());
+                }
+            } catch (WalnutException.LogNotFound | WalnutException.PermissionDenied e) {
+                // A replay into another log needs neither the group nor its logs.
             }
         }
         return rereads.getOrDefault(letter.log(), List.of()).stream()
                 .anyMatch(reread -> reread.mayHaveProcessed(letter, stored.timestamp()));
+    }
+
+    /** Returns whether a letter is younger than the log that has its log's name now. The group must have a position there. */
+    boolean isFromCurrentLog(DeadLetter letter, StoredRecord stored) {
+        return !created.computeIfAbsent(
+                        letter.log(), name -> walnut.describe(name).created())
+                .isAfter(stored.timestamp());
     }
 
     /** Returns the record that a letter names, or empty if it is gone or the operator may not read it. */

@@ -303,7 +303,6 @@ class DeadLettersTest {
                 "jobs.dead",
                 letter("payments", "payments", 0, true),
                 letter("", "payments", 0, false),
-                letter("same-queue-name", "same-queue-name", 0, true),
                 letter("forged", "jobs", 0, true),
                 letter("forged", "jobs", 99, true),
                 letter("forged", "jobs", -1, true),
@@ -311,11 +310,17 @@ class DeadLettersTest {
                 letter("forged", "\u001b[2J", 0, true));
 
         AllPorts.Run planned = ports.run("", "group replay g jobs.dead --force --dry-run");
-        assertThat(planned.out()).containsPattern("targets +jobs=1\n").containsPattern("skipped +8\n");
-        assertThat(planned.err()).doesNotContain("\u001b").hasLineCount(8);
+        assertThat(planned.out()).containsPattern("targets +jobs=1\n").containsPattern("skipped +7\n");
+        assertThat(planned.err()).doesNotContain("\u001b").hasLineCount(7);
         ports.cli("group replay g jobs.dead --force");
         assertThat(values("jobs")).containsExactly("jobs", "jobs");
         assertThat(values("payments")).hasSize(1);
+
+        walnut.append("jobs.dead", letter("same-queue-name", "same-queue-name", 0, true));
+        assertThat(ports.run("", "group replay g jobs.dead --force").err())
+                .contains("whose queue does not send", "with --log");
+        assertThat(ports.cli("group replay g jobs.dead --skip").path("skipped").asInt())
+                .isOne();
         assertThat(values("same-queue-name")).hasSize(1);
 
         walnut.createLog("public");

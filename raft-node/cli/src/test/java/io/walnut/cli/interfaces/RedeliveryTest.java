@@ -317,6 +317,14 @@ class RedeliveryTest {
         assertThat(ports.run("", "group seek kafka/new 0 --create --log restored")
                         .err())
                 .contains("only Kafka's clients");
+        assertThat(ports.run("", "group seek new 99 --create --log restored --dry-run")
+                        .err())
+                .contains("expected 0 to 2");
+        walnut.commitCursor("restored", "kafka/twin", 0);
+        ports.cli("", "group seek twin end --create --log restored");
+        assertThat(walnut.details("restored").cursors())
+                .containsEntry("kafka/twin", 0L)
+                .containsEntry("twin", 2L);
         ports.cli("", "group seek replay/restored 1 --create --log restored.dead");
         assertThat(ports.cli(redeliver("restored") + " --dry-run")
                         .path("to_redeliver")
@@ -355,6 +363,10 @@ class RedeliveryTest {
         assertThat(ports.run("", redeliver("prices") + " --skip").err())
                 .contains("skipping the letter at offset 0", "cannot redeliver the letter at offset 1");
         assertThat(group("prices").lettersToReplay()).isOne();
+        List.of("prices/0", "prices/1").forEach(log -> ports.cli("", "group seek prices 0 --log " + log));
+        assertThat(ports.run("", redeliver("prices")).err())
+                .contains("have yet to read")
+                .doesNotContain("group seek");
         assertThat(ports.cli(redeliver("prices") + " --skip").path("skipped").asInt())
                 .isOne();
     }
@@ -436,6 +448,11 @@ class RedeliveryTest {
             await(() -> walnut.describe("again.dead").endOffset() == expected);
         }
         assertThat(ports.cli("group replay again again.dead --dry-run")
+                        .path("to_replay")
+                        .asInt())
+                .isOne();
+        walnut.createLog("again.retries");
+        assertThat(ports.cli("group replay again again.dead --to again.retries --dry-run")
                         .path("to_replay")
                         .asInt())
                 .isOne();
