@@ -73,7 +73,7 @@ class FirstServiceTest {
         Process program = archive.command(shell("exec " + line)).start();
         PROCESSES.addFirst(program);
         List<String> before = new ArrayList<>();
-        assertThat(program.inputReader().lines().peek(before::add).anyMatch(line -> line.startsWith("Running.")))
+        assertThat(program.inputReader().lines().peek(before::add).anyMatch(said -> said.startsWith("Running.")))
                 .as("%s", before)
                 .isTrue();
     }
