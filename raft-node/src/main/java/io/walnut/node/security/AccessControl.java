@@ -24,6 +24,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -88,10 +89,21 @@ public final class AccessControl implements AutoCloseable {
     public static AccessControl start(NodeConfig config, NodeMetrics metrics, InstantSource clock) throws IOException {
         SecurityConfig security = config.security();
         String id = config.nodeId();
+        var rulesInForce = new AtomicReference<@Nullable Reloading<AccessRules>>();
         Reloading<Certificates> certificates = security.tls().isEmpty()
                 ? null
                 : new Reloading<>(
-                        (watch, previous) -> Certificates.read(config, watch, previous, clock.instant()), _ -> "");
+                        (watch, previous) -> {
+                            Certificates read = Certificates.read(config, watch, previous, clock.instant());
+                            Reloading<AccessRules> inForce = rulesInForce.get();
+                            if (inForce != null) {
+                                read.requireSharedNotRevoked(
+                                        inForce.get().revokedSerials(),
+                                        security.accessFile().orElseThrow());
+                            }
+                            return read;
+                        },
+                        _ -> "");
         Reloading<AccessRules> rules = security.accessFile().isEmpty()
                 ? null
                 : new Reloading<>(
@@ -104,6 +116,7 @@ public final class AccessControl implements AutoCloseable {
                             return read;
                         },
                         AccessRules::warning);
+        rulesInForce.set(rules);
         AuditLog audit = security.auditFile().isEmpty()
                 ? AuditLog.NONE
                 : AuditLog.start(security.auditFile().get(), id, metrics.auditDropped);

@@ -171,9 +171,8 @@ public final class Certificates {
     void requireSharedNotRevoked(Set<BigInteger> serials, Path accessFile) throws IOException {
         for (X509Certificate each : chain) {
             if (isShared && serials.contains(each.getSerialNumber())) {
-                throw new IOException(
-                        accessFile + " revokes " + named(each)
-                                + ", which all nodes use, so the cluster would stop; give the nodes a new certificate, and the file then takes effect");
+                throw new IOException(accessFile + " revokes " + named(each)
+                        + ", which all nodes use, so the cluster would stop; give the nodes a new certificate");
             }
         }
     }

@@ -10,12 +10,14 @@ import io.walnut.client.Walnut;
 import io.walnut.node.config.NodeConfig;
 import io.walnut.node.metrics.NodeMetrics;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -223,6 +225,10 @@ class CertificatesTest {
         cluster.access("revoked: []");
         try (AccessControl access = start()) {
             var old = access.certificates().chain();
+            Map<Path, byte[]> oldFiles = new HashMap<>();
+            for (String name : List.of("tls.crt", "tls.key")) {
+                oldFiles.put(files.resolve(name), Files.readAllBytes(files.resolve(name)));
+            }
             cluster.access("revoked: [serial:%X]".formatted(old.getFirst().getSerialNumber()));
             access.poll();
             access.poll();
@@ -237,6 +243,13 @@ class CertificatesTest {
             access.poll();
             assertThatThrownBy(() -> access.verify(old).check()).hasMessageContaining("is revoked");
             assertThat(access.warnings()).isEmpty();
+
+            for (var file : oldFiles.entrySet()) {
+                Files.write(file.getKey(), file.getValue());
+            }
+            access.poll();
+            access.poll();
+            assertThat(access.warnings()).anyMatch(warning -> warning.contains("cannot reload its certificates"));
             assertThat(access.whyNotReady()).isEmpty();
         }
     }
