@@ -18,6 +18,7 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.QueueInfo;
+import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.time.Duration;
@@ -59,6 +60,13 @@ final class LogRestore {
         if (skipTo < 0 || skipTo > log.endOffset()) {
             throw new IOException(
                     "--skip-to is " + skipTo + "; expected an offset up to the end of the log, " + log.endOffset());
+        }
+        for (var setting : policy.values(source.settings()).entrySet()) {
+            if (setting.getValue() != 0 && setting.getKey().stateVersion() >= StateVersion.WHOLE_RESTORES) {
+                throw new IOException("log '" + log.name() + "' has the setting "
+                        + setting.getKey().key()
+                        + ", which the state of this cluster cannot store; run 'walnut upgrade finalize' first");
+            }
         }
         RemoteImport target = reserve();
         applyStorageSettings();
