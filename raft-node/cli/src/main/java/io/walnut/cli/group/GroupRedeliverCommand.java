@@ -63,7 +63,7 @@ final class GroupRedeliverCommand extends LetterCommand {
 
     @Override
     String advice() {
-        return "add --skip to pass over such letters for good";
+        return SKIP_ADVICE;
     }
 
     private final class Redelivery extends Pass {
@@ -93,13 +93,13 @@ final class GroupRedeliverCommand extends LetterCommand {
                         "gone");
             }
             if (origins.mayHaveProcessed(letter, stored)) {
-                if (isSuperseded(letter, stored)) {
+                if (isSuperseded(origins, letter, stored)) {
                     return;
                 }
                 if (!force) {
                     throw new BadLetterException(
                             "the group may have processed that record since, because it has been moved back, created anew, undeleted or restored, or the cluster upgraded",
-                            "if it has not, add --force to deliver such records; if it has, add --skip to pass over their letters for good",
+                            "if it has not, add --force to deliver such records; if it has, add --skip to pass over their letters for good. Either decides for all such letters: --skip --dry-run lists them, and --before-time limits them",
                             "processed");
                 }
             }

@@ -96,10 +96,7 @@ final class GroupReplayCommand extends LetterCommand {
     @Override
     @Nullable
     String advice() {
-        return force
-                ? null
-                : (to == null ? "replay into another log with --to, or " : "")
-                        + "add --skip to pass over such letters for good";
+        return force ? null : (to == null ? "replay into another log with --to, or " : "") + SKIP_ADVICE;
     }
 
     private void requireHarmless(LogDetails source) throws BadInputException {
@@ -140,7 +137,7 @@ final class GroupReplayCommand extends LetterCommand {
             requireNoRepeatInHistory(original);
             requireValidDueTime(original.record);
             if (origins.mayHaveProcessed(letter, stored)) {
-                if (origins.isFromCurrentLog(letter, stored) && isSuperseded(letter, stored)) {
+                if (origins.isFromCurrentLog(letter, stored) && isSuperseded(origins, letter, stored)) {
                     return;
                 }
                 doubtful++;

@@ -2,6 +2,7 @@ package io.walnut.cli.group;
 
 import com.google.common.hash.HashCode;
 import com.google.common.hash.Hashing;
+import io.walnut.cli.log.Partitions;
 import io.walnut.cli.output.BadInputException;
 import io.walnut.client.DeadLetter;
 import io.walnut.client.LogDetails;
@@ -9,11 +10,15 @@ import io.walnut.client.LogReader;
 import io.walnut.client.ReadOptions;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
 import java.nio.charset.StandardCharsets;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.function.BiPredicate;
 import java.util.function.BinaryOperator;
 
 /**
@@ -25,7 +30,11 @@ final class LastLetters {
     private static final Comparator<Place> BY_TIME =
             Comparator.comparingLong(Place::timeMs).thenComparing(Place::log).thenComparingLong(Place::offset);
 
+    /** Sorts before every name, so that the copy of a letter in another log does not count as a later one. */
+    private static final String OTHER_LOG = "";
+
     private final Map<HashCode, Place> last = new HashMap<>();
+    private final BiPredicate<DeadLetter, StoredRecord> counts;
 
     private record Place(long timeMs, String log, long offset) {
         Place(String log, StoredRecord letter) {
@@ -33,15 +42,32 @@ final class LastLetters {
         }
     }
 
-    LastLetters(Walnut walnut, String group, List<LogDetails> logs) throws BadInputException {
+    LastLetters(Walnut walnut, String group, List<LogDetails> logs, BiPredicate<DeadLetter, StoredRecord> counts)
+            throws BadInputException {
+        this.counts = counts;
+        Set<String> named = new HashSet<>();
         for (LogDetails log : logs) {
-            String name = log.log().name();
-            try (LogReader reader = walnut.read(
-                    name,
-                    ReadOptions.from(log.log().startOffset()).skipTrimmed().skipLost())) {
-                for (StoredRecord stored; (stored = reader.next()) != null && stored.offset() < log.stableOffset(); ) {
-                    add(group, name, stored);
+            named.add(log.log().name());
+            read(walnut, group, log, log.log().name());
+        }
+        for (String other : walnut.groups().describe(group).summary().deadLetterLogs()) {
+            try {
+                for (String log : Partitions.orLog(walnut, other)) {
+                    if (named.add(log)) {
+                        read(walnut, group, walnut.details(log), OTHER_LOG);
+                    }
                 }
+            } catch (WalnutException.LogNotFound | WalnutException.PermissionDenied e) {
+                // Then the operator is asked about the earlier letter.
+            }
+        }
+    }
+
+    private void read(Walnut walnut, String group, LogDetails log, String label) throws BadInputException {
+        var all = ReadOptions.from(log.log().startOffset()).skipTrimmed().skipLost();
+        try (LogReader reader = walnut.read(log.log().name(), all)) {
+            for (StoredRecord stored; (stored = reader.next()) != null && stored.offset() < log.stableOffset(); ) {
+                add(group, label, stored);
             }
         }
     }
@@ -53,7 +79,7 @@ final class LastLetters {
         } catch (IllegalArgumentException e) {
             return; // the command reports it when it gets there
         }
-        if (letter.group().equals(group)) {
+        if (letter.group().equals(group) && counts.test(letter, stored)) {
             last.merge(record(letter, stored), new Place(log, stored), BinaryOperator.maxBy(BY_TIME));
         }
         if (last.size() > MAX_RECORDS) {

@@ -5,6 +5,7 @@ import com.google.common.base.Joiner;
 import io.walnut.cli.group.LetterOrigins.BadLetterException;
 import io.walnut.cli.log.Partitions;
 import io.walnut.cli.options.ClientCommand;
+import io.walnut.cli.options.WhenConverter;
 import io.walnut.cli.output.BadInputException;
 import io.walnut.cli.output.Output;
 import io.walnut.cli.output.Terminal;
@@ -19,6 +20,7 @@ import io.walnut.client.WalnutException;
 import io.walnut.text.Printable;
 import io.walnut.text.ShellWord;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -34,6 +36,9 @@ import picocli.CommandLine.Parameters;
 abstract class LetterCommand extends ClientCommand {
     static final String CURSOR_PREFIX = "replay/";
     static final int STEP_RECORDS = 100;
+
+    static final String SKIP_ADVICE =
+            "add --skip to pass over, for good, all letters that are invalid, too large, or from a log that is gone";
 
     private static final int MAX_REASON_LENGTH = 1_000;
 
@@ -59,6 +64,14 @@ abstract class LetterCommand extends ClientCommand {
             names = "--restored",
             description = "Use letters that may have been used before their log was restored from a backup.")
     boolean restored;
+
+    @Option(
+            names = "--before-time",
+            paramLabel = "TIME",
+            converter = WhenConverter.class,
+            description = "Use only the letters that were written before this time, such as 2026-01-31 or 2h.")
+    @Nullable
+    Instant before;
 
     @Option(names = "--dry-run", description = "Count the letters for each log, and change nothing.")
     boolean dryRun;
@@ -163,9 +176,12 @@ abstract class LetterCommand extends ClientCommand {
         abstract void flush(long next) throws IOException;
 
         /** Returns whether a later letter stands for the same record, so that this one is to be left out. */
-        final boolean isSuperseded(DeadLetter letter, StoredRecord stored) throws BadInputException {
+        final boolean isSuperseded(LetterOrigins origins, DeadLetter letter, StoredRecord stored)
+                throws BadInputException {
             if (lastLetters == null) {
-                lastLetters = new LastLetters(walnut, group, letterLogs);
+                // A doubtful letter that --before-time leaves out may be skipped later, so it replaces none.
+                lastLetters = new LastLetters(
+                        walnut, group, letterLogs, (other, at) -> isInTime(at) || !origins.mayHaveProcessed(other, at));
             }
             boolean hasLater = lastLetters.hasLater(letter, name, stored);
             superseded += hasLater ? 1 : 0;
@@ -177,10 +193,15 @@ abstract class LetterCommand extends ClientCommand {
                 warn("offsets " + position + " to " + (log.log().startOffset() - 1) + " of '" + name
                         + "' have been trimmed; any letters of this group there were never used");
             }
+            long end = log.stableOffset();
             try (fromBackup;
                     LogReader reader =
                             walnut.read(name, Math.max(position, log.log().startOffset()))) {
-                for (StoredRecord letter; (letter = reader.next()) != null && letter.offset() < log.stableOffset(); ) {
+                for (StoredRecord letter; (letter = reader.next()) != null && letter.offset() < end; ) {
+                    if (!isInTime(letter)) {
+                        end = letter.offset();
+                        break;
+                    }
                     try {
                         add(letter);
                     } catch (BadLetterException e) {
@@ -189,9 +210,9 @@ abstract class LetterCommand extends ClientCommand {
                     }
                 }
             }
-            flush(log.stableOffset());
-            if ((skipped + superseded > 0 || passesOtherGroups) && position < log.stableOffset() && !dryRun) {
-                List<Appended> _ = walnut.appendAll(List.of(), move(log.stableOffset()));
+            flush(end);
+            if ((skipped + superseded > 0 || passesOtherGroups) && position < end && !dryRun) {
+                List<Appended> _ = walnut.appendAll(List.of(), move(end));
             }
         }
 
@@ -247,6 +268,10 @@ abstract class LetterCommand extends ClientCommand {
             warn((dryRun ? "would skip " : "skipping ") + letter);
             skipped++;
         }
+    }
+
+    private boolean isInTime(StoredRecord letter) {
+        return before == null || letter.timestamp().isBefore(before);
     }
 
     private static String shortened(String text) {

@@ -269,6 +269,12 @@ class RedeliveryTest {
                         .asInt())
                 .isEqualTo(2);
 
+        String first = records(name + ".dead").getFirst().timestamp().toString();
+        assertThat(ports.cli(redeliver(name) + " --force --before-time " + first)
+                        .path("redelivered")
+                        .asInt(-1))
+                .isZero();
+
         int older = name.equals("sought") ? 1 : 0;
         assertThat(ports.cli(redeliver(name) + " --skip").path("redelivered").asInt())
                 .isEqualTo(older);
@@ -382,6 +388,7 @@ class RedeliveryTest {
         ports.cli("", "log undelete moved.dead --as older");
 
         assertThat(ports.run("", "group redeliver moved older").err()).contains("with --log");
+        assertThat(ports.run("", "group replay moved older --force").err()).contains("with --log");
         assertThat(ports.cli("group redeliver moved older --log moved")
                         .path("redelivered")
                         .asInt())
