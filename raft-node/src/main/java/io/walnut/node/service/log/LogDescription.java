@@ -3,7 +3,7 @@ package io.walnut.node.service.log;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogPolicy.Setting;
-import io.walnut.wal.logs.Restored;
+import io.walnut.wal.logs.RestoredRecords;
 import io.walnut.wal.logs.archive.Extents;
 import io.walnut.wal.logs.state.CursorState;
 import java.util.List;
@@ -24,7 +24,7 @@ public record LogDescription(
         long stableOffset,
         Extents archived,
         WebHook webHook,
-        Restored restored) {
+        RestoredRecords restored) {
     public Map<Setting, Long> settings() {
         return SettingValues.of(details.settings(), policy);
     }

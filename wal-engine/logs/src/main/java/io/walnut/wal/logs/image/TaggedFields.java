@@ -14,8 +14,8 @@ import io.walnut.wal.logs.Reread;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.state.CursorState;
 import io.walnut.wal.logs.state.Deletion;
+import io.walnut.wal.logs.state.LogOrigin;
 import io.walnut.wal.logs.state.LogState;
-import io.walnut.wal.logs.state.Origin;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -81,7 +81,7 @@ final class TaggedFields {
                                     70,
                                     LogState::hasStoredOrigin,
                                     TaggedFields::writeOrigin,
-                                    (in, log) -> log.setOrigin(new Origin(in.varint(), readNumbers(in))))))
+                                    (in, log) -> log.setOrigin(new LogOrigin(in.varint(), readNumbers(in))))))
             .sorted(Comparator.comparingInt(Field::tag))
             .toList();
 

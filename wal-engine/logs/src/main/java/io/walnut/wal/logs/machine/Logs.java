@@ -6,15 +6,15 @@ import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogSettings;
-import io.walnut.wal.logs.Restored;
+import io.walnut.wal.logs.RestoredRecords;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.index.IndexFiles;
 import io.walnut.wal.logs.index.LogBatches;
 import io.walnut.wal.logs.state.CursorState;
 import io.walnut.wal.logs.state.Deletion;
+import io.walnut.wal.logs.state.LogOrigin;
 import io.walnut.wal.logs.state.LogState;
-import io.walnut.wal.logs.state.Origin;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -150,13 +150,13 @@ public final class Logs implements LogSeries.Logs {
     }
 
     /** Describes the records that a log has got from a backup. */
-    public Restored restored(long logId) {
+    public RestoredRecords restored(long logId) {
         LogState copy = catalog.byId.get(logId);
         if (copy == null) {
-            return new Restored(0, List.of());
+            return new RestoredRecords(0, List.of());
         }
-        Origin origin = copy.origin();
-        List<Restored.Original> originals = new ArrayList<>();
+        LogOrigin origin = copy.origin();
+        List<RestoredRecords.Original> originals = new ArrayList<>();
         for (long id : origin.logIds()) {
             LogState log = catalog.byId.stored(id);
             // The backup may be that of another cluster, whose ids mean other logs here. A copy keeps the time of
@@ -167,12 +167,12 @@ public final class Logs implements LogSeries.Logs {
                         .keptName(id)
                         .ifPresent(name -> originals.add(
                                 deletion == null
-                                        ? new Restored.Original(name, 0)
-                                        : new Restored.Original(
+                                        ? new RestoredRecords.Original(name, 0)
+                                        : new RestoredRecords.Original(
                                                 DeletedLogs.named(deletion, log).name(), deletion.id())));
             }
         }
-        return new Restored(origin.endOffset(), originals);
+        return new RestoredRecords(origin.endOffset(), originals);
     }
 
     private long createdMs(LogState log) {

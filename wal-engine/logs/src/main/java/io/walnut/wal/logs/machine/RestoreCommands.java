@@ -7,8 +7,8 @@ import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.AppendItem;
 import io.walnut.wal.logs.image.ImageReader;
+import io.walnut.wal.logs.state.LogOrigin;
 import io.walnut.wal.logs.state.LogState;
-import io.walnut.wal.logs.state.Origin;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -124,8 +124,8 @@ record RestoreCommands(
                 });
     }
 
-    private static Origin originOfCopy(LogState source) {
-        return new Origin(
+    private static LogOrigin originOfCopy(LogState source) {
+        return new LogOrigin(
                 source.endOffset(),
                 Stream.concat(source.origin().logIds().stream(), Stream.of(source.id))
                         .distinct()

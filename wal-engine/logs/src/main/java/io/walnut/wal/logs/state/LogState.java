@@ -92,7 +92,7 @@ public final class LogState extends BatchIndex {
         String attributes = "";
         TopicState topic = TopicState.SINGLE;
         List<Long> keyScopes = List.of();
-        Origin origin = Origin.NONE;
+        LogOrigin origin = LogOrigin.NONE;
         byte[] importedState = NO_BYTES;
 
         @Nullable
@@ -643,18 +643,18 @@ public final class LogState extends BatchIndex {
     }
 
     /** Before version 6, the state does not store the origin of a restored log, so all of its records may be from the backup. */
-    public synchronized Origin origin() {
+    public synchronized LogOrigin origin() {
         if (extras == null || extras.keyScopes.isEmpty()) {
-            return Origin.NONE;
+            return LogOrigin.NONE;
         }
-        return hasStoredOrigin() ? extras.origin : new Origin(endOffset(), extras.keyScopes.subList(0, 1));
+        return hasStoredOrigin() ? extras.origin : new LogOrigin(endOffset(), extras.keyScopes.subList(0, 1));
     }
 
     public synchronized boolean hasStoredOrigin() {
-        return extras != null && !extras.origin.equals(Origin.NONE);
+        return extras != null && !extras.origin.equals(LogOrigin.NONE);
     }
 
-    public synchronized void setOrigin(Origin origin) {
+    public synchronized void setOrigin(LogOrigin origin) {
         extras().origin = origin;
     }
 
@@ -938,7 +938,7 @@ public final class LogState extends BatchIndex {
         }
         if (stateVersion < StateVersion.REDELIVERIES && extras != null) {
             extras.cursors.dropRedeliveries();
-            extras.origin = Origin.NONE;
+            extras.origin = LogOrigin.NONE;
         }
     }
 

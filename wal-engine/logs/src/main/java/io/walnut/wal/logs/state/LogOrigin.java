@@ -8,10 +8,10 @@ import java.util.List;
  * @param endOffset the records below this offset may have come from the backup
  * @param logIds the log in the backup, after the logs of which that was a copy. They may be the ids of another cluster
  */
-public record Origin(long endOffset, List<Long> logIds) {
-    public static final Origin NONE = new Origin(0, List.of());
+public record LogOrigin(long endOffset, List<Long> logIds) {
+    public static final LogOrigin NONE = new LogOrigin(0, List.of());
 
-    public Origin {
+    public LogOrigin {
         logIds = List.copyOf(logIds);
     }
 }
