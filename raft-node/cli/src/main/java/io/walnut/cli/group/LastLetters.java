@@ -1,10 +1,12 @@
 package io.walnut.cli.group;
 
 import com.google.common.hash.HashCode;
+import com.google.common.hash.Hasher;
 import com.google.common.hash.Hashing;
 import io.walnut.cli.log.Partitions;
 import io.walnut.cli.output.BadInputException;
 import io.walnut.client.DeadLetter;
+import io.walnut.client.Header;
 import io.walnut.client.LogDetails;
 import io.walnut.client.LogReader;
 import io.walnut.client.ReadOptions;
@@ -20,6 +22,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.BiPredicate;
 import java.util.function.BinaryOperator;
+import java.util.function.Consumer;
 
 /**
  * Knows the last letter of each record. A group that is moved back can give a record up a second time, and using both letters would repeat
@@ -95,16 +98,16 @@ final class LastLetters {
 
     /** Includes the content, so that a letter which does not match its record cannot take the place of one that does. */
     private static HashCode record(DeadLetter letter, StoredRecord stored) {
-        byte[] key = stored.key().orElse(new byte[0]);
-        return Hashing.sha256()
-                .newHasher()
-                .putLong(letter.offset())
-                .putBoolean(letter.complete())
-                .putInt(stored.key().isPresent() ? key.length : -1)
-                .putBytes(key)
-                .putInt(stored.value().length)
-                .putBytes(stored.value())
-                .putString(letter.log(), StandardCharsets.UTF_8)
-                .hash();
+        Hasher hasher = Hashing.sha256().newHasher().putLong(letter.offset()).putBoolean(letter.complete());
+        Consumer<byte[]> field = bytes -> hasher.putInt(bytes.length).putBytes(bytes);
+        field.accept(letter.log().getBytes(StandardCharsets.UTF_8));
+        field.accept(stored.value());
+        hasher.putBoolean(stored.key().isPresent());
+        stored.key().ifPresent(field);
+        for (Header header : DeadLetter.original(stored).headers()) {
+            field.accept(header.name().getBytes(StandardCharsets.UTF_8));
+            field.accept(header.value());
+        }
+        return hasher.hash();
     }
 }
