@@ -49,6 +49,7 @@ final class GroupReplayCommand extends LetterCommand {
 
     private long unchecked;
     private long doubtful;
+    private boolean comparesLetters = true;
 
     /**
      * A record to replay.
@@ -137,7 +138,7 @@ final class GroupReplayCommand extends LetterCommand {
             requireNoRepeatInHistory(original);
             requireValidDueTime(original.record);
             if (origins.mayHaveProcessed(letter, stored)) {
-                if (origins.isFromCurrentLog(letter, stored) && isSuperseded(origins, letter, stored)) {
+                if (origins.isFromCurrentLog(letter, stored) && hasLaterLetter(letter, stored)) {
                     return;
                 }
                 doubtful++;
@@ -147,6 +148,17 @@ final class GroupReplayCommand extends LetterCommand {
             }
             pending.add(original);
             pendingBytes += original.sizeBytes();
+        }
+
+        /** Earlier releases replayed any number of letters, so too many to compare are no reason to refuse. */
+        private boolean hasLaterLetter(DeadLetter letter, StoredRecord stored) {
+            try {
+                return comparesLetters && isSuperseded(origins, letter, stored);
+            } catch (BadInputException e) {
+                warn("there are too many letters to compare, so a record that has failed twice is appended twice");
+                comparesLetters = false;
+                return false;
+            }
         }
 
         /** The partitions of a topic have one history, so {@code --to} must not name any of them either. */
