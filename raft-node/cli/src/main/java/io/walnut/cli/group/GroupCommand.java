@@ -295,6 +295,7 @@ public final class GroupCommand implements Runnable {
                 group = create ? groups.describe(name).summary().name() : fullName(groups, name, terminal);
             } catch (WalnutException.LogNotFound missing) {
                 if (!create || log == null) {
+                    terminal.err().println("walnut: to give a new group a position, add --create and --log");
                     throw missing;
                 }
                 create(walnut, walnut.partitioned(log));

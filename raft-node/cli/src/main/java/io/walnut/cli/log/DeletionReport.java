@@ -74,7 +74,7 @@ record DeletionReport(
 
     String advice() {
         if (recoverable == null) {
-            return "cannot find out whether this deletion can be undone; see 'walnut log ls --deleted', which needs the permission 'describe'";
+            return "cannot find out whether this deletion can be undone; see 'walnut log ls --deleted', which needs the permission 'describe' and nodes of 0.5.0 or later";
         }
         return recoverable
                 ? "'walnut log undelete " + name + " --id " + id.getAsLong() + "' undoes this until " + keptUntil
