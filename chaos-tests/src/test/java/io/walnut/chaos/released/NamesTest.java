@@ -56,7 +56,8 @@ class NamesTest {
             }
             Listing released = Listing.isRecording() ? new Listing() : Listing.read(file);
             for (String request : Files.readAllLines(RELEASED.resolve("requests.txt"))) {
-                if (request.startsWith("GET ")) { // the console learns of a change after a while
+                // The console learns of a change after a while, and the use of the disk is measured periodically.
+                if (request.startsWith("GET ") || request.equals("walnut explain disk")) {
                     Await.await("the released fields of " + request, () -> {
                         addFields(request, "", ask(cluster, request));
                         return released.select(
