@@ -93,7 +93,7 @@ final class GroupRedeliverCommand extends LetterCommand {
                         "gone");
             }
             if (origins.mayHaveProcessed(letter, stored)) {
-                if (isSuperseded(origins, letter, stored)) {
+                if (isSuperseded(letter, stored)) {
                     return;
                 }
                 if (!force) {
@@ -109,6 +109,12 @@ final class GroupRedeliverCommand extends LetterCommand {
             offsets.computeIfAbsent(origin.log(), _ -> new ArrayList<>()).add(letter.offset());
             count++;
             needsWorkers |= !origins.isQueue(origin);
+        }
+
+        /** A doubtful letter that {@code --before-time} leaves out may be skipped later. */
+        @Override
+        boolean replacesEarlierLetters(DeadLetter letter, StoredRecord stored) {
+            return isInTime(stored) || !origins.mayHaveProcessed(letter, stored);
         }
 
         private BadLetterException inCompactedLog(DeadLetter letter, LogDetails origin) {

@@ -153,7 +153,7 @@ final class GroupReplayCommand extends LetterCommand {
         /** Earlier releases replayed any number of letters, so too many to compare are no reason to refuse. */
         private boolean hasLaterLetter(DeadLetter letter, StoredRecord stored) {
             try {
-                return comparesLetters && isSuperseded(origins, letter, stored);
+                return comparesLetters && isSuperseded(letter, stored);
             } catch (BadInputException e) {
                 warn("there are too many letters to compare, so a record that has failed twice is appended twice");
                 comparesLetters = false;

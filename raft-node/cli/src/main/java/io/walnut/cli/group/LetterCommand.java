@@ -38,7 +38,7 @@ abstract class LetterCommand extends ClientCommand {
     static final int STEP_RECORDS = 100;
 
     static final String SKIP_ADVICE =
-            "add --skip to pass over, for good, all letters that are invalid, too large, or from a log that is gone";
+            "add --skip to pass over, for good, all letters that are invalid, too large, not allowed by --log, or from a log that is gone; --skip --dry-run lists them";
 
     private static final int MAX_REASON_LENGTH = 1_000;
 
@@ -133,7 +133,8 @@ abstract class LetterCommand extends ClientCommand {
                     + "'");
         }
         if (done == 0 && skipped + superseded == 0 && otherGroup == null) {
-            warn("there are no new letters; the cursor '" + cursor + "' marks how far earlier runs have got");
+            warn("there are no new letters" + (before == null ? "" : " before that time") + "; the cursor '" + cursor
+                    + "' marks how far earlier runs have got");
         }
         Map<String, @Nullable Object> fields = new LinkedHashMap<>();
         fields.put(dryRun ? "to_" + verb : verb + "ed", done);
@@ -176,16 +177,17 @@ abstract class LetterCommand extends ClientCommand {
         abstract void flush(long next) throws IOException;
 
         /** Returns whether a later letter stands for the same record, so that this one is to be left out. */
-        final boolean isSuperseded(LetterOrigins origins, DeadLetter letter, StoredRecord stored)
-                throws BadInputException {
+        final boolean isSuperseded(DeadLetter letter, StoredRecord stored) throws BadInputException {
             if (lastLetters == null) {
-                // A doubtful letter that --before-time leaves out may be skipped later, so it replaces none.
-                lastLetters = new LastLetters(
-                        walnut, group, letterLogs, (other, at) -> isInTime(at) || !origins.mayHaveProcessed(other, at));
+                lastLetters = new LastLetters(walnut, group, letterLogs, this::replacesEarlierLetters);
             }
             boolean hasLater = lastLetters.hasLater(letter, name, stored);
             superseded += hasLater ? 1 : 0;
             return hasLater;
+        }
+
+        boolean replacesEarlierLetters(DeadLetter letter, StoredRecord stored) {
+            return true;
         }
 
         private void run() throws IOException {
@@ -270,7 +272,7 @@ abstract class LetterCommand extends ClientCommand {
         }
     }
 
-    private boolean isInTime(StoredRecord letter) {
+    final boolean isInTime(StoredRecord letter) {
         return before == null || letter.timestamp().isBefore(before);
     }
 

@@ -7,11 +7,13 @@ import io.walnut.client.DeadLetter;
 import io.walnut.client.LogDetails;
 import io.walnut.client.LogReader;
 import io.walnut.client.ReadOptions;
+import io.walnut.client.Record;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.protocol.v1.ClusterServiceGrpc;
 import io.walnut.protocol.v1.StatusRequest;
+import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -215,7 +217,11 @@ final class LetterOrigins {
         }
         boolean same = Arrays.equals(source.value(), stored.value())
                 && Arrays.equals(source.key().orElse(null), stored.key().orElse(null));
-        if (letter.complete() && same) {
+        // A record that is younger than its letter is a restored copy of it, or else belongs to a later log of the
+        // name.
+        boolean isOther = source.timestamp().isAfter(stored.timestamp())
+                && !headers(source.record()).equals(headers(DeadLetter.original(stored)));
+        if (letter.complete() && same && !isOther) {
             return Optional.of(source);
         }
         if (log.log().created().isAfter(stored.timestamp())) {
@@ -225,5 +231,11 @@ final class LetterOrigins {
             throw new BadLetterException("it does not match the record at " + place);
         }
         return Optional.of(source);
+    }
+
+    private static List<Map.Entry<String, ByteBuffer>> headers(Record record) {
+        return record.headers().stream()
+                .map(header -> Map.entry(header.name(), ByteBuffer.wrap(header.value())))
+                .toList();
     }
 }

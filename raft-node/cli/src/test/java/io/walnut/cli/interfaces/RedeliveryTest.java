@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.walnut.client.ConsumerGroups;
 import io.walnut.client.CursorMove;
 import io.walnut.client.DeadLetter;
+import io.walnut.client.Header;
 import io.walnut.client.Job;
 import io.walnut.client.JobQueue;
 import io.walnut.client.LogAppend;
@@ -396,6 +397,25 @@ class RedeliveryTest {
     }
 
     @Test
+    void aReplayDoesNotTakeTheRecordOfALaterLogThatHasOtherHeaders() throws Exception {
+        for (String user : List.of("1", "2")) {
+            walnut.createLog("anew");
+            walnut.append("anew", record("job").withHeaders(Header.of("user", user.getBytes(UTF_8))));
+            if (user.equals("1")) {
+                failAll("anew");
+                var written = records("anew.dead").getFirst().timestamp();
+                walnut.delete("anew");
+                await(() -> Instant.now().isAfter(written.plusMillis(1)));
+            }
+        }
+        walnut.commitCursor("anew", "anew", 1);
+        ports.cli("group replay anew anew.dead");
+        assertThat(records("anew"))
+                .extracting(each -> new String(each.headers().getFirst().value(), UTF_8))
+                .containsExactly("2", "1");
+    }
+
+    @Test
     void aLetterOfAnotherLogOfTheNameDoesNotReachAnUndeletedOne() throws Exception {
         create("twice", LogSettings.KEEP_ALL, "tick");
         long id = walnut.describe("twice").id();
@@ -463,6 +483,11 @@ class RedeliveryTest {
                         .path("to_replay")
                         .asInt())
                 .isOne();
+        String second = records("again.dead").getLast().timestamp().toString();
+        assertThat(ports.cli("group replay again again.dead --dry-run --before-time " + second)
+                        .path("to_replay")
+                        .asInt(-1))
+                .isZero();
         assertThat(ports.cli(redeliver("again")).path("redelivered").asInt()).isOne();
         assertThat(group("again").lettersToReplay()).isZero();
     }
