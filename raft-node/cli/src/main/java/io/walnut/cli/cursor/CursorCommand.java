@@ -39,7 +39,7 @@ import picocli.CommandLine.Spec;
         synopsisSubcommandLabel = "COMMAND",
         description = {
             "Show, set and remove cursors, which are named positions in a log.",
-            "For older scripts; use 'walnut log describe' and 'walnut group' instead."
+            "Except for removing a single cursor, use 'walnut log describe' and 'walnut group' instead."
         })
 public final class CursorCommand implements Runnable {
     private static final List<String> COLUMNS =

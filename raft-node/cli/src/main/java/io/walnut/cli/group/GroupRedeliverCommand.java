@@ -114,7 +114,7 @@ final class GroupRedeliverCommand extends LetterCommand {
         /** A doubtful letter that {@code --before-time} leaves out may be skipped later. */
         @Override
         boolean replacesEarlierLetters(DeadLetter letter, StoredRecord stored) {
-            return isInTime(stored) || !origins.mayHaveProcessed(letter, stored);
+            return isBeforeLimit(stored) || !origins.mayHaveProcessed(letter, stored);
         }
 
         private BadLetterException inCompactedLog(DeadLetter letter, LogDetails origin) {

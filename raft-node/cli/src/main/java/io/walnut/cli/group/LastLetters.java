@@ -87,7 +87,7 @@ final class LastLetters {
         }
         if (last.size() > MAX_RECORDS) {
             throw new BadInputException("cannot compare the letters of more than " + MAX_RECORDS
-                    + " records; trim the letters that have been used, or name one partition");
+                    + " records; trim the letters that have been used");
         }
     }
 

@@ -186,6 +186,7 @@ abstract class LetterCommand extends ClientCommand {
             return hasLater;
         }
 
+        /** Returns whether a letter takes the place of the earlier ones of its record. */
         boolean replacesEarlierLetters(DeadLetter letter, StoredRecord stored) {
             return true;
         }
@@ -200,7 +201,7 @@ abstract class LetterCommand extends ClientCommand {
                     LogReader reader =
                             walnut.read(name, Math.max(position, log.log().startOffset()))) {
                 for (StoredRecord letter; (letter = reader.next()) != null && letter.offset() < end; ) {
-                    if (!isInTime(letter)) {
+                    if (!isBeforeLimit(letter)) {
                         end = letter.offset();
                         break;
                     }
@@ -272,7 +273,7 @@ abstract class LetterCommand extends ClientCommand {
         }
     }
 
-    final boolean isInTime(StoredRecord letter) {
+    final boolean isBeforeLimit(StoredRecord letter) {
         return before == null || letter.timestamp().isBefore(before);
     }
 

@@ -184,7 +184,7 @@ final class LetterOrigins {
                 .anyMatch(reread -> reread.mayHaveProcessed(letter, stored.timestamp()));
     }
 
-    /** Returns whether a letter is younger than the log that has its log's name now. The group must have a position there. */
+    /** Returns whether the log that a letter names already existed when the letter was written. The group must have a position there. */
     boolean isFromCurrentLog(DeadLetter letter, StoredRecord stored) {
         return !created.computeIfAbsent(
                         letter.log(), name -> walnut.describe(name).created())
@@ -217,8 +217,7 @@ final class LetterOrigins {
         }
         boolean same = Arrays.equals(source.value(), stored.value())
                 && Arrays.equals(source.key().orElse(null), stored.key().orElse(null));
-        // A record that is younger than its letter is a restored copy of it, or else belongs to a later log of the
-        // name.
+        // A record that is younger than its letter is either a restored copy, or from a later log of that name.
         boolean isOther = source.timestamp().isAfter(stored.timestamp())
                 && !headers(source.record()).equals(headers(DeadLetter.original(stored)));
         if (letter.complete() && same && !isOther) {
