@@ -12,7 +12,9 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
@@ -67,10 +69,18 @@ class AppenderTest {
         }
     }
 
-    /** Every n-th append meets the fault. */
+    /**
+     * Every n-th append meets the fault, unless its batch met it at the last attempt. Otherwise, with a multiple of n batches in flight, the
+     * first of them could meet it for ever.
+     */
     private static Function<AppendRequest, Fault> every(int n, Fault fault) {
         AtomicInteger count = new AtomicInteger();
-        return request -> count.incrementAndGet() % n == 0 ? fault : Fault.NONE;
+        Set<Long> failed = ConcurrentHashMap.newKeySet();
+        return request -> {
+            long sequence = request.getProducer().getSequence();
+            boolean isDue = count.incrementAndGet() % n == 0;
+            return !failed.remove(sequence) && isDue && failed.add(sequence) ? fault : Fault.NONE;
+        };
     }
 
     @Test
