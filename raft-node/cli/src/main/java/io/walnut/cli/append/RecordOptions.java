@@ -20,6 +20,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ITypeConverter;
@@ -151,6 +152,10 @@ final class RecordOptions {
 
     private long lines;
 
+    /** Set once the target is known. */
+    @Nullable
+    CopiedLetters copiedLetters;
+
     void check(boolean resumes) {
         if (format == Format.RECORDS && changesLines()) {
             throw new ParameterException(
@@ -233,7 +238,9 @@ final class RecordOptions {
 
     Record record(byte[] source, int start, int length) throws IOException {
         if (format == Format.RECORDS) {
-            return JsonLines.parse(lines, source, start, length);
+            Record copy = JsonLines.parse(lines, source, start, length);
+            Objects.requireNonNull(copiedLetters).check(lines, copy);
+            return copy;
         }
         Record record =
                 keyed(Arrays.copyOfRange(source, start, start + length)).withHeaders(headers.toArray(Header[]::new));
