@@ -123,8 +123,12 @@ public final class ConsumerGroups {
         }
     }
 
-    /** Says that a group was moved back to an offset. A creation, an undelete or a restore counts as a move to 0. */
-    public record Reread(long offset, Instant time) {
+    /**
+     * Says that a group was moved back to an offset. A creation or a restore counts as a move to 0.
+     *
+     * @param assumed true if no move is known, but none can be ruled out either, as after an undelete or the upgrade to 0.6.0
+     */
+    public record Reread(long offset, Instant time, boolean assumed) {
         /** Returns whether the group may have processed the record of a dead letter that was written at a time. */
         public boolean mayHaveProcessed(DeadLetter letter, Instant written) {
             return letter.offset() >= offset && !written.isAfter(time);
@@ -200,8 +204,10 @@ public final class ConsumerGroups {
                                 at.getMember(),
                                 at.getToRedeliver(),
                                 at.getRereadsList().stream()
-                                        .map(each ->
-                                                new Reread(each.getOffset(), Instant.ofEpochMilli(each.getTimeMs())))
+                                        .map(each -> new Reread(
+                                                each.getOffset(),
+                                                Instant.ofEpochMilli(each.getTimeMs()),
+                                                each.getAssumed()))
                                         .toList()))
                         .toList(),
                 answer.getFailuresList().stream()

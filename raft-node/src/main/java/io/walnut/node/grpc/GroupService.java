@@ -182,8 +182,10 @@ final class GroupService implements GroupServiceGrpc.AsyncService, BindableServi
                 .setMember(position.member())
                 .setToRedeliver(position.toRedeliver());
         position.rereads()
-                .forEach(reread ->
-                        message.addRereadsBuilder().setOffset(reread.offset()).setTimeMs(reread.timeMs()));
+                .forEach(reread -> message.addRereadsBuilder()
+                        .setOffset(reread.offset())
+                        .setTimeMs(reread.timeMs())
+                        .setAssumed(reread.assumed()));
         return message;
     }
 

@@ -112,7 +112,8 @@ public final class ModelRedeliveries {
         check(
                 model.version() < StateVersion.REDELIVERIES
                         || found.stream()
-                                .anyMatch(reread -> reread.offset() <= offset
+                                .anyMatch(reread -> !reread.assumed()
+                                        && reread.offset() <= offset
                                         && (reread.timeMs() >= lastAppendMs || model.clocks.totalSlack() > 0)),
                 "a move back outdates the letters that it passes",
                 () -> group + " has " + found + " after a move to " + offset);

@@ -18,7 +18,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Option;
 
 /** {@code walnut group redeliver GROUP LOG}. */
 @Command(
@@ -29,11 +28,6 @@ import picocli.CommandLine.Option;
             "No log changes, and no other group gets them. Each letter is used once."
         })
 final class GroupRedeliverCommand extends LetterCommand {
-    @Option(
-            names = "--force",
-            description = "Deliver a record even if the group may have processed it since its letter, as after a seek.")
-    boolean force;
-
     private boolean needsWorkers;
 
     GroupRedeliverCommand(Terminal terminal) {
@@ -96,12 +90,7 @@ final class GroupRedeliverCommand extends LetterCommand {
                 if (isSuperseded(letter, stored)) {
                     return;
                 }
-                if (!force) {
-                    throw new BadLetterException(
-                            "the group may have processed that record since, because it has been moved back, created anew, undeleted or restored, or the cluster upgraded",
-                            "if it has not, add --force to deliver such records; if it has, add --skip to pass over their letters for good. Either decides for all such letters: --skip --dry-run lists them, and --before-time limits them",
-                            "processed");
-                }
+                requireEvenIfProcessed();
             }
             if (count == STEP_RECORDS) {
                 flush(stored.offset());

@@ -44,7 +44,7 @@ final class GroupReplayCommand extends LetterCommand {
             names = "--force",
             description =
                     "Replay even into a log that is compacted or has other consumers. Includes --skip, except for"
-                            + " the letters that --log would allow, that would change a history, or that have a malformed due time.")
+                            + " the letters that another option would allow, that would change a history, or that have a malformed due time.")
     boolean force;
 
     private long unchecked;
@@ -86,8 +86,9 @@ final class GroupReplayCommand extends LetterCommand {
                 .map(log -> new LogReplay(walnut, origins, log, target))
                 .toList());
         if (doubtful > 0) {
-            warn("letters whose records the group may have processed since, after a seek, a restore or an upgrade: "
-                    + doubtful);
+            warn(
+                    "letters from before an undelete or the upgrade to 0.6.0, which could not be checked for a later seek: "
+                            + doubtful);
         }
         if (unchecked > 0) {
             warn("letters that could not be compared with their records, which are gone or not readable: " + unchecked);
@@ -141,13 +142,24 @@ final class GroupReplayCommand extends LetterCommand {
                 if (origins.isFromCurrentLog(letter, stored) && hasLaterLetter(letter, stored)) {
                     return;
                 }
-                doubtful++;
+                // Earlier releases replayed all letters, so only a move that is known stops this one.
+                if (origins.wasMovedBack(letter, stored)) {
+                    requireEvenIfProcessed();
+                } else if (origins.isFromCurrentLog(letter, stored)) {
+                    doubtful++;
+                }
             }
             if (pending.size() == STEP_RECORDS || pendingBytes + original.sizeBytes() > STEP_BYTES) {
                 flush(stored.offset());
             }
             pending.add(original);
             pendingBytes += original.sizeBytes();
+        }
+
+        /** A refused letter that {@code --before-time} leaves out may be skipped later. */
+        @Override
+        boolean replacesEarlierLetters(DeadLetter letter, StoredRecord stored) {
+            return isBeforeLimit(stored) || !origins.wasMovedBack(letter, stored);
         }
 
         /** Earlier releases replayed any number of letters, so too many to compare are no reason to refuse. */

@@ -34,7 +34,7 @@ import picocli.CommandLine.Parameters;
  * past its letters, so no letter is used twice, whichever of these commands runs.
  */
 abstract class LetterCommand extends ClientCommand {
-    static final String CURSOR_PREFIX = "replay/";
+    static final String CURSOR_PREFIX = GroupCommand.LETTER_CURSOR_PREFIX;
     static final int STEP_RECORDS = 100;
 
     static final String SKIP_ADVICE =
@@ -64,6 +64,11 @@ abstract class LetterCommand extends ClientCommand {
             names = "--restored",
             description = "Use letters that may have been used before their log was restored from a backup.")
     boolean restored;
+
+    @Option(
+            names = "--even-if-processed",
+            description = "Use letters whose records the group may have processed since, as after a seek.")
+    boolean evenIfProcessed;
 
     @Option(
             names = "--before-time",
@@ -184,6 +189,16 @@ abstract class LetterCommand extends ClientCommand {
             boolean hasLater = lastLetters.hasLater(letter, name, stored);
             superseded += hasLater ? 1 : 0;
             return hasLater;
+        }
+
+        /** Throws unless the operator accepts letters whose records the group may have processed since. */
+        final void requireEvenIfProcessed() throws BadLetterException {
+            if (!evenIfProcessed) {
+                throw new BadLetterException(
+                        "the group may have processed that record since, because it has been moved back, created anew, undeleted or restored, or the cluster upgraded",
+                        "if it has not, add --even-if-processed to use such letters; if it has, add --skip to pass over them for good. Either decides for all such letters: --skip --dry-run lists them, and --before-time limits them",
+                        "processed");
+            }
         }
 
         /** Returns whether a letter takes the place of the earlier ones of its record. */

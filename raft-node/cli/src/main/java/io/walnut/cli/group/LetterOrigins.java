@@ -1,6 +1,7 @@
 package io.walnut.cli.group;
 
 import io.walnut.cli.log.Partitions;
+import io.walnut.cli.log.RawDetails;
 import io.walnut.cli.output.BadInputException;
 import io.walnut.client.ConsumerGroups;
 import io.walnut.client.DeadLetter;
@@ -22,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,6 +43,7 @@ final class LetterOrigins {
     private final Map<String, LogDetails> confirmed = new HashMap<>();
     private final Set<String> queues = new HashSet<>();
     private final Map<String, Instant> created = new HashMap<>();
+    private final Map<String, Long> restoredEnds = new HashMap<>();
     private @Nullable Map<String, List<ConsumerGroups.Reread>> rereads;
 
     /** Says why one letter cannot be used. The message may quote the letter. */
@@ -169,6 +172,20 @@ final class LetterOrigins {
 
     /** Returns whether the group may have processed the record since its letter, because it has been moved back over it. */
     boolean mayHaveProcessed(DeadLetter letter, StoredRecord stored) {
+        return rereads(letter, stored).findAny().isPresent();
+    }
+
+    /** Returns whether the group is known to have been moved back over the record since its letter, in its log or in a restored copy. */
+    boolean wasMovedBack(DeadLetter letter, StoredRecord stored) {
+        return rereads(letter, stored).anyMatch(reread -> !reread.assumed())
+                && (isFromCurrentLog(letter, stored)
+                        || letter.offset()
+                                < restoredEnds.computeIfAbsent(
+                                        letter.log(),
+                                        name -> RawDetails.of(walnut, name).getRestoredEndOffset()));
+    }
+
+    private Stream<ConsumerGroups.Reread> rereads(DeadLetter letter, StoredRecord stored) {
         if (rereads == null) {
             rereads = new HashMap<>();
             try {
@@ -181,7 +198,7 @@ final class LetterOrigins {
             }
         }
         return rereads.getOrDefault(letter.log(), List.of()).stream()
-                .anyMatch(reread -> reread.mayHaveProcessed(letter, stored.timestamp()));
+                .filter(reread -> reread.mayHaveProcessed(letter, stored.timestamp()));
     }
 
     /** Returns whether the log that a letter names already existed when the letter was written. The group must have a position there. */

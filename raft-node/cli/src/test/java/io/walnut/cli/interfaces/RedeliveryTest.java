@@ -265,13 +265,21 @@ class RedeliveryTest {
             await(() -> walnut.cursor(name, name).orElse(0) == 2);
         }
         assertThat(ports.run("", redeliver(name) + " --dry-run").err()).contains("may have processed that record");
-        assertThat(ports.cli(redeliver(name) + " --dry-run --force")
+        assertThat(ports.cli(redeliver(name) + " --dry-run --even-if-processed")
                         .path("to_redeliver")
                         .asInt())
                 .isEqualTo(2);
 
+        walnut.createLog(name + ".retries");
+        String replay = "group replay " + name + " " + name + ".dead --dry-run";
+        for (String options : List.of("", " --force", " --to " + name + ".retries")) {
+            assertThat(ports.run("", replay + options).err()).contains("may have processed that record");
+        }
+        assertThat(ports.cli(replay + " --even-if-processed").path("to_replay").asInt())
+                .isEqualTo(2);
+
         String first = records(name + ".dead").getFirst().timestamp().toString();
-        assertThat(ports.cli(redeliver(name) + " --force --before-time " + first)
+        assertThat(ports.cli(redeliver(name) + " --even-if-processed --before-time " + first)
                         .path("redelivered")
                         .asInt(-1))
                 .isZero();
@@ -568,5 +576,30 @@ class RedeliveryTest {
                 .isOne();
         assertThat(group(name).lettersToReplay()).isZero();
         assertThat(group(name).lag()).isZero();
+    }
+
+    @Test
+    void anUndeleteNeitherStopsAReplayNorHidesASeek() throws Exception {
+        create("undone", LogSettings.KEEP_ALL, "first", "second");
+        failAll("undone");
+        ports.cli("", "group seek undone 1");
+        walnut.delete("undone");
+        ports.cli("", "log undelete undone");
+        assertThat(ports.run("", "group replay undone undone.dead").err())
+                .contains("the letter at offset 1", "may have processed that record");
+        assertThat(values("undone")).containsExactly("first", "second", "first");
+    }
+
+    @Test
+    void copiesOfLettersAreRefusedWhereTheirGroupHasUsedLetters() throws Exception {
+        create("piped", LogSettings.KEEP_ALL, "poison");
+        failAll("piped");
+        String lines = ports.run("", "read piped.dead --output jsonl").out();
+        ports.cli(redeliver("piped"));
+        assertThat(ports.run(lines, "append piped.dead --format records").err())
+                .contains("line 1 is a dead letter of group 'piped'");
+        assertThat(values("piped.dead")).hasSize(1);
+        ports.cli(lines, "append piped.kept --create --format records");
+        assertThat(values("piped.kept")).containsExactly("poison");
     }
 }

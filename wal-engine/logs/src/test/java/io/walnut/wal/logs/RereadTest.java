@@ -24,4 +24,11 @@ class RereadTest {
             assertThat(kept).anyMatch(each -> each.offset() <= moved && each.timeMs() >= moved);
         }
     }
+
+    @Test
+    void anAssumedOneCoversNoMoveAndNoMoveCoversIt() {
+        List<Reread> both = new Reread(0, 5, true).after(List.of(new Reread(0, 1, true), new Reread(7, 2)));
+        assertThat(both).containsExactly(new Reread(0, 5, true), new Reread(7, 2));
+        assertThat(new Reread(0, 6).after(both)).containsExactly(new Reread(0, 5, true), new Reread(0, 6));
+    }
 }

@@ -263,6 +263,7 @@ final class TaggedFields {
             putText(out, reread.getKey());
             putVarint(out, reread.getValue().offset());
             putVarint(out, reread.getValue().timeMs());
+            putVarint(out, reread.getValue().assumed() ? 1 : 0);
         }
     }
 
@@ -270,7 +271,7 @@ final class TaggedFields {
         Map<String, CursorState> known = log.cursors();
         for (long left = in.varint(); left != 0; left--) {
             String cursor = ImageQueues.text(in);
-            var reread = new Reread(in.varint(), in.varint());
+            var reread = new Reread(in.varint(), in.varint(), in.varint() != 0);
             if (!known.containsKey(cursor)) {
                 throw new MalformedException(
                         "image: log " + log.id + " has a reread for '" + cursor + "', expected one of its cursors");

@@ -89,7 +89,7 @@ public final class Backlogs {
             return List.of();
         }
         return log.withCursors(cursors -> cursors.rereads().getOrDefault(cursor, List.of())).stream()
-                .map(stored -> new Reread(stored.offset(), clock.rewinds().visible(stored.timeMs())))
+                .map(stored -> new Reread(stored.offset(), clock.rewinds().visible(stored.timeMs()), stored.assumed()))
                 .toList();
     }
 

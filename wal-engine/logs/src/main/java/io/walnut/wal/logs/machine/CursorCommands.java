@@ -31,7 +31,7 @@ record CursorCommands(AppliedPosition applied, StateClock clock, LogsById byId) 
     }
 
     /** For the switch to a version with rereads. Any cursor may have been moved back before. */
-    void rereadAll() {
+    void assumeRereads() {
         List<LogState> logs = new ArrayList<>();
         byId.storedInOrder(0).forEachRemaining(log -> {
             if (!log.cursors().isEmpty()) {
@@ -40,8 +40,13 @@ record CursorCommands(AppliedPosition applied, StateClock clock, LogsById byId) 
         });
         for (LogState log : logs) {
             byId.beforeChange(log);
-            rereadAll(log);
+            assumeRereads(log);
         }
+    }
+
+    /** As {@link #rereadAll}, for cursors that are not known to have been moved back. */
+    void assumeRereads(LogState log) {
+        log.cursors().keySet().forEach(cursor -> add(log, cursor, new Reread(0, clock.lastTimestampMs(), true)));
     }
 
     /** Notes that no earlier dead letter proves that a cursor or queue of this log has failed to process its record. */
@@ -51,9 +56,13 @@ record CursorCommands(AppliedPosition applied, StateClock clock, LogsById byId) 
 
     /** Notes that a cursor or queue may have read the records from an offset on again. */
     void reread(LogState log, String cursor, long offset) {
+        add(log, cursor, new Reread(offset, clock.lastTimestampMs()));
+    }
+
+    private void add(LogState log, String cursor, Reread reread) {
         if (applied.version() >= StateVersion.REDELIVERIES) {
             log.withCursors(cursors -> {
-                cursors.addReread(cursor, new Reread(offset, clock.lastTimestampMs()));
+                cursors.addReread(cursor, reread);
                 return null;
             });
         }

@@ -355,7 +355,7 @@ public final class LogStateMachine {
         boolean hadRereads = version() >= StateVersion.REDELIVERIES;
         applied.setVersion(Math.max(version(), (int) to));
         if (!hadRereads && version() >= StateVersion.REDELIVERIES) {
-            cursorCommands.rereadAll();
+            cursorCommands.assumeRereads();
             restores.storeOrigins();
         }
         return Result.applied();

@@ -73,7 +73,7 @@ public final class Cursors {
         }
     }
 
-    /** Returns the rereads of each cursor that has some, the oldest first. */
+    /** Returns the rereads of each cursor that has some. */
     public Map<String, List<Reread>> rereads() {
         return rereads;
     }

@@ -69,11 +69,12 @@ class RewindTest {
         apply(new Command.Rewind(NOW));
         append(NOW + 10);
         apply(new Command.Upgrade(6));
-        assertThat(state.backlogs().rereads(LOG, "group")).containsExactly(new Reread(0, NOW + 10));
+        assertThat(state.backlogs().rereads(LOG, "group")).containsExactly(new Reread(0, NOW + 10, true));
 
         append(NOW + 20);
         apply(new Command.CommitCursor("log", LOG, "group", 0));
-        assertThat(state.backlogs().rereads(LOG, "group")).containsExactly(new Reread(0, NOW + 20));
+        assertThat(state.backlogs().rereads(LOG, "group"))
+                .containsExactly(new Reread(0, NOW + 10, true), new Reread(0, NOW + 20));
     }
 
     @Test
