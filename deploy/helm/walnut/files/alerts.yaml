@@ -274,6 +274,15 @@ groups:
           summary: The failure of one zone would stop the cluster.
           description: At least half of the voters share the zone of member {{ $labels.member }}.
           runbook_url: docs/operate/runbooks.md#walnutalarmsharedzone
+      - alert: WalnutAlarmMayBootstrap
+        expr: max by (namespace, job, member) (walnut_alarm_active{alarm="may-bootstrap"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Members that lose their disks could bootstrap a new, empty cluster.
+          description: Member {{ $labels.member }} runs without cluster.join set to always.
+          runbook_url: docs/operate/runbooks.md#walnutalarmmaybootstrap
       - alert: WalnutAlarmHeap
         expr: max by (namespace, job, member) (walnut_alarm_active{alarm="heap"}) > 0
         for: 5m

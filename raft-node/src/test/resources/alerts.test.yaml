@@ -346,6 +346,7 @@ tests:
       - {series: 'walnut_alarm_active{instance="a", alarm="erasure", member="bad-erasure"}', values: 1x12}
       - {series: 'walnut_alarm_active{instance="a", alarm="shared-machine", member="bad-shared-machine"}', values: 1x12}
       - {series: 'walnut_alarm_active{instance="a", alarm="shared-zone", member="bad-shared-zone"}', values: 1x12}
+      - {series: 'walnut_alarm_active{instance="a", alarm="may-bootstrap", member="bad-may-bootstrap"}', values: 1x12}
       - {series: 'walnut_alarm_active{instance="a", alarm="lagging", member="bad-lagging"}', values: 1x12}
       - {series: 'walnut_alarm_active{instance="a", alarm="unreachable", member="bad-unreachable"}', values: 1x12}
       - {series: 'walnut_alarm_active{instance="a", alarm="security", member="bad-security"}', values: 1x12}
@@ -373,6 +374,7 @@ tests:
           - {labels: '{alertname="WalnutAlarmErasure", member="bad-erasure"}', value: 1}
           - {labels: '{alertname="WalnutAlarmSharedMachine", member="bad-shared-machine"}', value: 1}
           - {labels: '{alertname="WalnutAlarmSharedZone", member="bad-shared-zone"}', value: 1}
+          - {labels: '{alertname="WalnutAlarmMayBootstrap", member="bad-may-bootstrap"}', value: 1}
           - {labels: '{alertname="WalnutAlarmLagging", member="bad-lagging"}', value: 1}
           - {labels: '{alertname="WalnutAlarmUnreachable", member="bad-unreachable"}', value: 1}
           - {labels: '{alertname="WalnutAlarmSecurity", member="bad-security"}', value: 1}

@@ -77,6 +77,7 @@ public enum Metric {
     WALNUT_ALARMS_ERASURE(ALARMS, GAUGE, "Members with the alarm erasure."),
     WALNUT_ALARMS_SHARED_MACHINE(ALARMS, GAUGE, "Members with the alarm shared-machine."),
     WALNUT_ALARMS_SHARED_ZONE(ALARMS, GAUGE, "Members with the alarm shared-zone."),
+    WALNUT_ALARMS_MAY_BOOTSTRAP(ALARMS, GAUGE, "Members with the alarm may-bootstrap."),
     WALNUT_ALARMS_HEAP(ALARMS, GAUGE, "Members with the alarm heap."),
 
     WALNUT_APPEND_DURATION_SECONDS(APPENDS, HISTOGRAM, "Time from the arrival of an append to its answer."),

@@ -4,6 +4,7 @@ import com.google.common.base.Throwables;
 import io.walnut.node.raft.clock.ClusterClock;
 import io.walnut.node.raft.health.AccessFilePoll;
 import io.walnut.node.raft.health.AlarmWatch;
+import io.walnut.node.raft.health.BootstrapRisk;
 import io.walnut.node.raft.health.FreeSpaceMonitor;
 import io.walnut.node.raft.health.HealthMonitor;
 import io.walnut.node.raft.health.Leadership;
@@ -41,6 +42,7 @@ import io.walnut.node.raft.vote.TakeoverMark;
 import io.walnut.node.task.PeriodicTask;
 import io.walnut.wal.Wal;
 import io.walnut.wal.WalException;
+import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.net.InetSocketAddress;
@@ -115,12 +117,17 @@ final class RaftStart {
         RaftLogSeam.check();
         RaftDirectories.check(options);
         DivergenceGuard.checkDirectory(options.groupDirectory());
+        var risk = new BootstrapRisk(options, System::nanoTime);
         RaftMeta.prepare(options.groupDirectory(), options.groupId(), options.nodeId());
-        return new RaftStart(options, state, opener, onFailure).run();
+        return new RaftStart(options, state, opener, risk, onFailure).run();
     }
 
     private RaftStart(
-            RaftOptions options, ReplicatedState state, DamagedStart.Opener opener, Consumer<Throwable> onFailure)
+            RaftOptions options,
+            ReplicatedState state,
+            DamagedStart.Opener opener,
+            BootstrapRisk risk,
+            Consumer<Throwable> onFailure)
             throws IOException {
         String nodeId = options.nodeId();
         Path directory = options.groupDirectory();
@@ -163,6 +170,7 @@ final class RaftStart {
                 storage.maintenance(),
                 members::votingProblem,
                 options.access(),
+                () -> risk.exists() && state.supports(StateVersion.BOOTSTRAP_ALARM),
                 options.environment());
     }
 

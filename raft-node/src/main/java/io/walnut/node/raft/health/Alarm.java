@@ -37,7 +37,9 @@ public record Alarm(String node, Kind kind, long sinceMs, boolean cleared) {
         SHARED_MACHINE(
                 "so many voters run on the member's machine that its failure would stop the cluster; move one of them"),
         SHARED_ZONE(
-                "so many voters run in the member's zone that its failure would stop the cluster; spread them over three zones");
+                "so many voters run in the member's zone that its failure would stop the cluster; spread them over three zones"),
+        MAY_BOOTSTRAP(
+                "with an empty disk, the member could help to bootstrap a new, empty cluster; set cluster.join to always, and restart it");
 
         private final String advice;
 

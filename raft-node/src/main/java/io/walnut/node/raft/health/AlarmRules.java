@@ -113,7 +113,8 @@ public final class AlarmRules {
                                                 | Alarm.Kind.ARCHIVE.bit()
                                                 | Alarm.Kind.ARCHIVE_DAMAGE.bit()
                                                 | Alarm.Kind.ARCHIVE_SHARED.bit()
-                                                | Alarm.Kind.ERASURE.bit()))
+                                                | Alarm.Kind.ERASURE.bit()
+                                                | Alarm.Kind.MAY_BOOTSTRAP.bit()))
                                 == 0
                         && !other.health().slowSyncs()
                         && other.health().syncMicros() * TIMES_SLOWER <= slow.syncMicros())

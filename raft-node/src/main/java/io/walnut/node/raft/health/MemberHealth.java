@@ -10,6 +10,7 @@ import io.walnut.wal.logs.StateVersion;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.Optional;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 /**
@@ -23,6 +24,7 @@ public final class MemberHealth {
     private final StorageMaintenance maintenance;
     private final Supplier<Optional<String>> missingEntries;
     private final AccessControl access;
+    private final BooleanSupplier mayBootstrap;
     final InstantSource clock;
     private final SlowDiskDetector disk;
     private final StallDetector stalls;
@@ -42,6 +44,7 @@ public final class MemberHealth {
             StorageMaintenance maintenance,
             Supplier<Optional<String>> missingEntries,
             AccessControl access,
+            BooleanSupplier mayBootstrap,
             InstantSource clock) {
         this.placement = placement;
         this.freeSpace = freeSpace;
@@ -49,6 +52,7 @@ public final class MemberHealth {
         this.maintenance = maintenance;
         this.missingEntries = missingEntries;
         this.access = access;
+        this.mayBootstrap = mayBootstrap;
         this.clock = clock;
         this.disk = new SlowDiskDetector(nodeId, System.nanoTime());
         this.stalls = new StallDetector(nodeId, electionTimeout, System.nanoTime());
@@ -118,6 +122,7 @@ public final class MemberHealth {
     int troubles() {
         return (storageFull().isPresent() ? Alarm.Kind.NO_SPACE.bit() : 0)
                 | (access.warnings().isEmpty() ? 0 : Alarm.Kind.SECURITY.bit())
+                | (mayBootstrap.getAsBoolean() ? Alarm.Kind.MAY_BOOTSTRAP.bit() : 0)
                 | archiveAlarms
                 | (maintenance.isErasureOverdue() ? Alarm.Kind.ERASURE.bit() : 0)
                 | (heapNearlyFull ? Alarm.Kind.HEAP.bit() : 0)

@@ -9,7 +9,7 @@ import {roleOf} from './history.js';
 const ALARMS = {
   'no-space': 'No space', 'damage': 'Damage', 'lost-records': 'Lost records', 'slow-disk': 'Slow disk',
   'clock': 'Clock', 'lagging': 'Lagging', 'unreachable': 'Unreachable', 'security': 'Security',
-  'shared-machine': 'Shared machine', 'shared-zone': 'Shared zone',
+  'shared-machine': 'Shared machine', 'shared-zone': 'Shared zone', 'may-bootstrap': 'May bootstrap',
 };
 
 const LEVELS = {elected: 'leader', no_leader: 'bad', silent: 'bad', alarm: 'bad', answers: 'good', alarm_ended: 'good'};
