@@ -180,7 +180,7 @@ public final class AppendCommand implements Callable<Integer> {
         try (InputStream in = path == null ? standardInput() : Files.newInputStream(path);
                 Walnut walnut = client.connect(terminal)) {
             List<String> partitions = requireLog(walnut);
-            records.copiedLetters = new CopiedLetters(walnut, partitions.isEmpty() ? List.of(log) : partitions);
+            records.copiedLetters = new CopiedLetters(walnut, log);
             long from = System.nanoTime();
             if (records.isConditional()) {
                 long size = appendAtOnce(walnut, partitions, in);

@@ -175,14 +175,37 @@ final class LetterOrigins {
         return rereads(letter, stored).findAny().isPresent();
     }
 
-    /** Returns whether the group is known to have been moved back over the record since its letter, in its log or in a restored copy. */
+    /** Returns whether the group is known to have been moved back over the record since its letter, in its log or in a copy of that. */
     boolean wasMovedBack(DeadLetter letter, StoredRecord stored) {
         return rereads(letter, stored).anyMatch(reread -> !reread.assumed())
                 && (isFromCurrentLog(letter, stored)
                         || letter.offset()
                                 < restoredEnds.computeIfAbsent(
                                         letter.log(),
-                                        name -> RawDetails.of(walnut, name).getRestoredEndOffset()));
+                                        name -> RawDetails.of(walnut, name).getRestoredEndOffset())
+                        || mayHaveRecord(letter, stored));
+    }
+
+    private boolean mayHaveRecord(DeadLetter letter, StoredRecord stored) {
+        try (LogReader reader = walnut.read(
+                letter.log(),
+                ReadOptions.from(Math.max(0, letter.offset()))
+                        .max(1)
+                        .skipTrimmed()
+                        .skipLost())) {
+            StoredRecord found = reader.next();
+            return found != null && found.offset() == letter.offset() && isCopy(stored, found);
+        } catch (WalnutException.OffsetBeyondEnd e) {
+            return false;
+        } catch (WalnutException.PermissionDenied e) {
+            return true;
+        }
+    }
+
+    private static boolean isCopy(StoredRecord letter, StoredRecord record) {
+        return Arrays.equals(record.value(), letter.value())
+                && Arrays.equals(record.key().orElse(null), letter.key().orElse(null))
+                && headers(record.record()).equals(headers(DeadLetter.original(letter)));
     }
 
     private Stream<ConsumerGroups.Reread> rereads(DeadLetter letter, StoredRecord stored) {

@@ -591,15 +591,31 @@ class RedeliveryTest {
     }
 
     @Test
-    void copiesOfLettersAreRefusedWhereTheirGroupHasUsedLetters() throws Exception {
+    void copiesOfLettersAreRefusedInTheDeadLetterLogOfTheirGroup() throws Exception {
         create("piped", LogSettings.KEEP_ALL, "poison");
         failAll("piped");
         String lines = ports.run("", "read piped.dead --output jsonl").out();
+        await(() -> group("piped").deadLetterLogs().contains("piped.dead"));
+        assertThat(ports.run(lines, "append piped.dead --format records").err()).contains("would count as a new one");
         ports.cli(redeliver("piped"));
+        ports.cli("", "group rm piped");
         assertThat(ports.run(lines, "append piped.dead --format records").err())
                 .contains("line 1 is a dead letter of group 'piped'");
         assertThat(values("piped.dead")).hasSize(1);
         ports.cli(lines, "append piped.kept --create --format records");
         assertThat(values("piped.kept")).containsExactly("poison");
+    }
+
+    @Test
+    void aReplayIsRefusedIfTheGroupHasReadTheRecordInALogThatWasLoadedAgain() throws Exception {
+        create("reloaded", LogSettings.KEEP_ALL, "same", "old");
+        failAll("reloaded");
+        walnut.delete("reloaded");
+        create("reloaded", LogSettings.KEEP_ALL, "same", "new");
+        walnut.commitCursor("reloaded", "reloaded", 2);
+        String replay = "group replay reloaded reloaded.dead";
+        assertThat(ports.run("", replay).err()).contains("the letter at offset 0", "may have processed that record");
+        ports.cli(replay + " --skip");
+        assertThat(values("reloaded")).containsExactly("same", "new", "old");
     }
 }
