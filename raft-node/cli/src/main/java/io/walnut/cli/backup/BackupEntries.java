@@ -103,7 +103,7 @@ final class BackupEntries implements AutoCloseable {
         long lastMs = 0;
         for (long lsn = end - 1; lsn >= fromLsn && lastMs == 0; lsn--) {
             Optional<ByteBuffer> command = EntryBytes.command(entries.read(lsn).payload());
-            lastMs = command.isPresent() ? timeMs(command.get()) : 0;
+            lastMs = command.isPresent() ? timeMs(decode(command.get())) : 0;
         }
         return new Whole(end, lastMs, deleted);
     }
@@ -184,12 +184,13 @@ final class BackupEntries implements AutoCloseable {
     }
 
     /** Returns the time that the leader gave the command, or 0. */
-    static long timeMs(ByteBuffer command) throws IOException {
-        return switch (decode(command)) {
+    static long timeMs(Command command) {
+        return switch (command) {
             case Command.Append append -> append.timestampMs();
             case Command.AtomicAppend atomic -> atomic.timestampMs();
             case Command.Create create -> create.timestampMs();
             case Command.Configure configure -> configure.timestampMs();
+            case Command.ConfigureSeries configure -> configure.timestampMs();
             case Command.CreateSeries create -> create.timestampMs();
             case Command.GrowSeries grow -> grow.timestampMs();
             case Command.ConfigureTopicQueue queue -> queue.timestampMs();
@@ -201,6 +202,7 @@ final class BackupEntries implements AutoCloseable {
             case Command.Expire expire -> expire.timestampMs();
             case Command.Retain retain -> retain.timestampMs();
             case Command.SoftDelete delete -> delete.timestampMs();
+            case Command.Undelete undelete -> undelete.timestampMs();
             case Command.Import imported -> imported.timestampMs();
             default -> 0;
         };

@@ -40,7 +40,7 @@ final class BackupOverlap {
                     if (!command.equals(command(own, first, lsn))) {
                         return new Comparison(OptionalLong.of(lsn), false);
                     }
-                    proven |= command.isPresent() && BackupEntries.timeMs(command.get()) > 0;
+                    proven |= command.isPresent() && BackupEntries.timeMs(BackupEntries.decode(command.get())) > 0;
                 } catch (BackupEntries.MissingEntryException e) {
                     proven = false; // a node has trimmed or reduced it
                 }

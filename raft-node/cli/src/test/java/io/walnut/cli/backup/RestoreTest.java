@@ -270,4 +270,33 @@ class RestoreTest {
         byte[] description = new Backup("", "test", "", "n1", 0, files, List.of(), null, null, List.of()).encode();
         assertThat(new String(description, StandardCharsets.UTF_8)).startsWith("walnut-backup " + version + " ");
     }
+
+    @Test
+    void aPointInTimeHasTheUndeletesAndTheSettingsFromBeforeIt(@TempDir Path directory) throws Exception {
+        Files.createDirectory(directory.resolve(Archive.BACKUPS)); // dates the backup after its entries
+        var series = new LogSeries("a", 1, 0);
+        Archive archive = backUp(
+                List.of(
+                        new Command.Upgrade(StateVersion.TIMED_SETTINGS),
+                        new Command.Create(1, "a"),
+                        new Command.SoftDelete(10, series, Command.ANY_OFFSET),
+                        new Command.Undelete(1, "a", false, false),
+                        new Command.SoftDelete(20, series, Command.ANY_OFFSET),
+                        new Command.Undelete(1, "a", false, false, 30),
+                        new Command.ConfigureSeries(series, Map.of(LogPolicy.Setting.MAX_AGE_MS, 0L), null, 40),
+                        new Command.Seal("a", 1),
+                        new Command.Undelete(7, "b", false, false),
+                        new Command.Create(50, "other")),
+                "complete",
+                -1,
+                directory);
+        for (var point : Map.of(15, 3L, 25, 4L, 35, 5L, 45, 6L).entrySet()) {
+            Path own = Files.createDirectory(directory.resolve("at" + point.getKey()));
+            RaftOptions options = options(own);
+            var copies = new PackCopies(Optional.empty(), options.groupId(), new PrintWriter(new StringWriter()));
+            try (Restore restore = new Restore(archive, archive.ids(), 0, Instant.ofEpochMilli(point.getKey()))) {
+                assertThat(restore.into(options, own, copies, false)).isEqualTo(point.getValue());
+            }
+        }
+    }
 }

@@ -68,7 +68,8 @@ public final class AlterOperations {
             LogInfo log = logs.change(
                     call,
                     name,
-                    new Command.Configure(0, name, logId, false, LogCatalog.supported(leader, replica, settings)));
+                    new Command.Configure(
+                            leader.nowMs(), name, logId, false, LogCatalog.supported(leader, replica, settings)));
             return new Altered(log, logs.descriptionAfterChange(name));
         });
     }
@@ -105,7 +106,8 @@ public final class AlterOperations {
                 LogAttributes after = attributes.apply(before);
                 String text = LogCatalog.encode(after);
                 Map<Setting, Long> all = prepareWebHook(series, WebHook.in(before), WebHook.in(after), kept);
-                return leader.change(new Command.ConfigureSeries(series, all, text));
+                return leader.change(new Command.ConfigureSeries(
+                        series, all, text, replica.supports(StateVersion.TIMED_SETTINGS) ? leader.nowMs() : 0));
             });
         } finally {
             lock.unlock();

@@ -166,6 +166,9 @@ public final class StateVersion {
     /** Records below a cursor or queue can be delivered to it again. */
     public static final int REDELIVERIES = 6;
 
+    /** A change of the settings of a series has a timestamp. */
+    public static final int TIMED_SETTINGS = 6;
+
     /** Members report the alarm may-bootstrap. An older leader would take them for unhealthy, and not hand over to them. */
     public static final int BOOTSTRAP_ALARM = 6;
 

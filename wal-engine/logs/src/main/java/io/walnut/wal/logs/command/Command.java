@@ -466,13 +466,19 @@ public sealed interface Command {
      * Changes some settings of all logs of a series.
      *
      * @param attributes the new attributes of the first log, or null to keep them
+     * @param timestampMs only for a restore to a point in time; 0 if unknown
      */
     record ConfigureSeries(
             LogSeries series,
             Map<Setting, Long> changes,
-            @Nullable String attributes) implements Command {
+            @Nullable String attributes,
+            long timestampMs) implements Command {
         public ConfigureSeries {
             changes = Map.copyOf(changes);
+        }
+
+        public ConfigureSeries(LogSeries series, Map<Setting, Long> changes, @Nullable String attributes) {
+            this(series, changes, attributes, 0);
         }
     }
 
@@ -789,7 +795,9 @@ public sealed interface Command {
             case Configure configure -> Setting.stateVersion(configure.changes().keySet(), StateVersion.SETTINGS);
             case CreateSeries create -> Setting.stateVersion(create.settings().keySet(), StateVersion.SERIES);
             case ConfigureSeries configure ->
-                Setting.stateVersion(configure.changes().keySet(), StateVersion.SERIES);
+                Setting.stateVersion(
+                        configure.changes().keySet(),
+                        configure.timestampMs() == 0 ? StateVersion.SERIES : StateVersion.TIMED_SETTINGS);
             case DeclareTopic _, FenceTopic _, ConfigureTopicQueue _, MoveTopicCursor _ -> StateVersion.STORED_TOPICS;
             case Undelete undelete when undelete.timestampMs() != 0 -> StateVersion.RETURNED_LOCKS;
             case SoftDelete _, Undelete _, Purge _ -> StateVersion.SOFT_DELETES;

@@ -115,11 +115,12 @@ final class CommandCodec {
                         .finish();
             case Command.ConfigureSeries configure -> {
                 String attributes = configure.attributes();
-                FieldWriter fields = new FieldWriter(24)
+                FieldWriter fields = new FieldWriter(configure.timestampMs() == 0 ? 24 : 73)
                         .series(configure.series())
                         .changes(configure.changes())
                         .flag(attributes != null);
-                yield (attributes == null ? fields : fields.text(attributes)).finish();
+                fields = attributes == null ? fields : fields.text(attributes);
+                yield (configure.timestampMs() == 0 ? fields : fields.i64(configure.timestampMs())).finish();
             }
             case Command.DeleteSeries(LogSeries series) ->
                 new FieldWriter(25).series(series).finish();

@@ -155,9 +155,12 @@ final class CommandDecoder {
                 LogSeries series = series(bytes.i64(), bytes, 1);
                 yield new Command.GrowSeries(first, series, seriesCount(bytes, series.count() + 1L));
             }
-            case 24 ->
+            case 24, 73 ->
                 new Command.ConfigureSeries(
-                        series(first, bytes, 0), changes(bytes), flag(bytes) ? attributes(bytes) : null);
+                        series(first, bytes, 0),
+                        changes(bytes),
+                        flag(bytes) ? attributes(bytes) : null,
+                        kind == 24 ? 0 : positive("the time", bytes.i64()));
             case 25 -> new Command.DeleteSeries(series(first, bytes, 0));
             case 26 -> {
                 boolean allOrNone = flag(bytes);

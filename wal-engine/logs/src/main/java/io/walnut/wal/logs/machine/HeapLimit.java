@@ -164,7 +164,7 @@ public record HeapLimit(long bytes) {
             case Command.Lease lease when lease.wholeTopic() -> partitions(state, lease.logId()) * CURSOR_BYTES;
             case Command.MoveTopicCursor move
             when !move.offsets().isEmpty() -> newCursors(state, move.series(), move.cursor()) * CURSOR_BYTES;
-            case Command.ConfigureSeries(LogSeries series, var _, var _) ->
+            case Command.ConfigureSeries(LogSeries series, var _, var _, var _) ->
                 HeapMeter.extrasBytes(IntStream.range(0, Math.max(1, series.count()))
                         .mapToObj(number -> state.catalog.log(series.logName(number)))
                         .takeWhile(Objects::nonNull)
