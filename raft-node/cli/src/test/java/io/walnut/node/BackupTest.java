@@ -20,6 +20,7 @@ import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.node.config.NodeConfig;
+import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.RaftDirectories;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -582,6 +583,9 @@ class BackupTest {
         assertThat(refusedRestore(1, "--key-file=" + outdated)).contains("has only the keys [" + firstKey + "]");
         assertThat(run(1, "backup", "ls", backups, "--key-file=" + directory.resolve("none")))
                 .contains("cannot read the key file");
+        DurableFiles.deleteTree(backups.resolve("keys")); // as by a copy that leaves out empty files
+        assertThat(run(1, "backup", "create", backups, at)).contains("is encrypted", "--key-file");
+        assertThat(run(1, "backup", "prune", backups, "--keep=1")).contains("is encrypted", "--key-file");
         run(0, "backup", "prune", backups, "--keep=1", key);
         assertThat(restored(key)).containsExactly("first order", "b");
 

@@ -207,6 +207,10 @@ record Archive(ObjectStore location, InstantSource clock, ArchiveEncryption.NewK
                 // This backup is already unusable, so removing it loses nothing.
             }
         }
+        if (earlier.isEmpty()) {
+            shared.clear();
+            earlier.add(new PackIds());
+        }
         var _ = Parallel.map(
                 blocks.stream().filter(hash -> !shared.contains(hash)).toList(), hash -> {
                     lock.keep();

@@ -5,6 +5,7 @@ import io.walnut.node.objects.ObjectStore;
 import io.walnut.node.objects.ObjectStores;
 import java.io.IOException;
 import java.time.InstantSource;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -37,6 +38,9 @@ final class ArchiveEncryption {
                 throw new IOException(
                         store + " is encrypted with the keys " + used + "; name their file with --key-file");
             }
+            if (hasEncryptedBackup(store)) {
+                throw new IOException(store + " is encrypted; name the file of its keys with --key-file");
+            }
             return new Archive(store, clock);
         }
         if (used.isEmpty() && hasPlaintext(store)) {
@@ -64,5 +68,13 @@ final class ArchiveEncryption {
                 .filter(Archive.HASH.asMatchPredicate())
                 .findAny();
         return block.isPresent() && !ObjectStores.isEncrypted(store, Archive.BLOCKS + "/" + block.get());
+    }
+
+    /** For the same case. Looks at a backup, because a plaintext block can begin with any bytes. */
+    private static boolean hasEncryptedBackup(ObjectStore store) throws IOException {
+        Optional<BackupId> newest = store.list(Archive.BACKUPS).stream()
+                .flatMap(name -> BackupId.parse(name).stream())
+                .max(Comparator.naturalOrder());
+        return newest.isPresent() && ObjectStores.isEncrypted(store, Archive.BACKUPS + "/" + newest.get());
     }
 }
