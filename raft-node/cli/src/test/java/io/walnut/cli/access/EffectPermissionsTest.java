@@ -107,6 +107,7 @@ class EffectPermissionsTest {
             - {who: "client:user", logs: [seen, workers/unseen], verbs: [read, consume, create]}
             - {who: "client:user", logs: unseen, verbs: [consume]}
             - {who: "client:user", logs: most/2, verbs: [read]}
+            - {who: "client:user", logs: [back/0, fill/0, fill/1, tenant/1], verbs: [read, append, consume, create, delete]}
             - {who: "client:user", logs: "free-*", verbs: [read, append, consume, create, alter, trim, delete]}
             """);
     private final List<AclEntry> acls = new ArrayList<>();
@@ -359,6 +360,20 @@ class EffectPermissionsTest {
                 .hasMessageContaining("permission 'read' on 'account/7/0'");
         admin.java.createLog("gap/0");
         admin.java.delete("account/7");
+    }
+
+    @Test
+    void aLogThatClosesAGapPutsNothingOnTheLogsOfOthers() throws Exception {
+        user.java.createLog("back/0");
+        user.java.queue("back/0", "q").create(QueueSettings.DEFAULTS.withDeadLetterLog("free-back"));
+        DeletedLog deleted = delete("back/0");
+        Stream.of("back/1", "fill/2", "tenant/0", "tenant/2").forEach(admin.java::createLog);
+        assertThatThrownBy(() -> user.java.undelete(deleted, "back/0"))
+                .hasMessageContaining("the log 'back/1' would get");
+
+        user.java.createLog("fill/0");
+        assertThatThrownBy(() -> user.java.createLog("fill/1")).hasMessageContaining("the log 'fill/2' would get");
+        user.java.createLog("tenant/1");
     }
 
     @Test

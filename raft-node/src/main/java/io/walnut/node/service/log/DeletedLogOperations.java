@@ -131,6 +131,9 @@ public final class DeletedLogOperations {
             var undelete = new Command.Undelete(
                     logId, newName, keepExpired || log.expiresMs() <= nowMs, log.sealsMs() <= nowMs);
             permissions.check(call, log, contents, target, undelete.changes().keySet());
+            if (target.count() == 0 && newName.equals(log.name())) {
+                guard.checkReturn(call.caller(), newName, contents.topic());
+            }
             if (target.logName(0).startsWith(ServiceOperation.INTERNAL_PREFIX)) {
                 throw ServiceException.refused("the Kafka port owns the logs below " + ServiceOperation.INTERNAL_PREFIX
                         + "; choose another name");

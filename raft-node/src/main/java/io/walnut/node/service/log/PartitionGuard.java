@@ -6,11 +6,15 @@ import io.walnut.node.service.call.CallRunner;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceInternal;
 import io.walnut.node.service.state.LogReplica;
+import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogName;
+import io.walnut.wal.logs.TopicState;
 import io.walnut.wal.logs.command.LogSeries;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
@@ -40,6 +44,7 @@ public final class PartitionGuard {
             if (replica.find(parent).isEmpty()) {
                 checkNoGain(caller, "creating '" + name + "'", parent, number + 1);
             }
+            checkJoining(caller, parent, number);
         }
         String topic = name.endsWith(FIRST) ? name.substring(0, name.length() - FIRST.length()) : name;
         // Hierarchies such as account/7 and account/7/0 are no topics.
@@ -88,6 +93,57 @@ public final class PartitionGuard {
                 throw ServiceException.refused(change + " would make partitions of the numbered logs below '" + topic
                         + "', and give the caller the permission '" + gained.get() + "' on '" + log
                         + "'; ask an admin to do it");
+            }
+        }
+    }
+
+    /**
+     * Throws if a log would close a gap, and so put a writer epoch, cursors or queues on logs after it that the caller may not change. What
+     * the caller could add to the first log before the command is applied counts too.
+     */
+    private void checkJoining(Caller caller, String topic, int number) throws ServiceException {
+        Optional<KnownTopic> found = replica.topics().find(topic).filter(known -> known.partitions() == number);
+        if (found.isEmpty()) {
+            return;
+        }
+        Set<Permission> needed = neededToShare(found.get().state());
+        if (caller.may(Permission.APPEND, topic + FIRST) || found.get().state().writerEpoch() > 0) {
+            needed.add(Permission.APPEND);
+        }
+        if (caller.may(Permission.CONSUME, topic + FIRST)) {
+            needed.add(Permission.CONSUME);
+            if (caller.may(Permission.READ, topic + FIRST)) {
+                needed.add(Permission.READ);
+            }
+        }
+        requireOnFollowing(caller, topic, number, needed);
+    }
+
+    /** Throws if a log {@code NAME/0} would bring back cursors or queues for numbered logs that the caller may not change. */
+    void checkReturn(Caller caller, String name, TopicState shared) throws ServiceException {
+        if (LogName.partitionNumber(name) == 0) {
+            requireOnFollowing(caller, LogName.parent(name), 0, neededToShare(shared));
+        }
+    }
+
+    private static Set<Permission> neededToShare(TopicState shared) {
+        if (!shared.queues().isEmpty()) {
+            return EnumSet.of(Permission.CONSUME, Permission.READ); // dead letters are copies of the records
+        }
+        return shared.cursors().isEmpty() ? EnumSet.noneOf(Permission.class) : EnumSet.of(Permission.CONSUME);
+    }
+
+    private void requireOnFollowing(Caller caller, String topic, int number, Set<Permission> needed)
+            throws ServiceException {
+        for (int next = number + 1; replica.find(topic + "/" + next).isPresent(); next++) {
+            String log = topic + "/" + next;
+            for (Permission permission : needed) {
+                if (!caller.may(permission, log)) {
+                    throw ServiceException.refused("with '" + topic + "/" + number + "', the log '" + log
+                            + "' would get the writer epoch, cursors and queues of '" + topic
+                            + "', but the caller lacks the permission '" + permission
+                            + "' on it; choose another name, or ask an admin to do it");
+                }
             }
         }
     }

@@ -3,6 +3,7 @@ package io.walnut.wal.logs.machine;
 import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.QueueSettings;
+import io.walnut.wal.logs.TopicState;
 import io.walnut.wal.logs.state.Deletion;
 import io.walnut.wal.logs.state.LogState;
 import java.util.HashSet;
@@ -16,6 +17,7 @@ import java.util.TreeSet;
  *
  * @param cursors the names of the cursors and queues
  * @param settings the settings of each log, without repetitions
+ * @param topic what the first log stores for the logs that share its name
  */
 public record DeletedContents(
         Deletion deletion,
@@ -23,7 +25,8 @@ public record DeletedContents(
         Set<QueueSettings> queues,
         Set<Map<Setting, Long>> settings,
         boolean sealed,
-        boolean hasWebHook) {
+        boolean hasWebHook,
+        TopicState topic) {
     static DeletedContents of(Deletion deletion, List<LogState> logs) {
         Set<String> cursors = new TreeSet<>();
         Set<QueueSettings> queues = new HashSet<>();
@@ -40,7 +43,14 @@ public record DeletedContents(
                 hasWebHook |= !LogAttributes.decode(log.attributes()).webHook().isEmpty();
             }
         }
-        return new DeletedContents(deletion, cursors, queues, settings, sealed, hasWebHook);
+        return new DeletedContents(
+                deletion,
+                cursors,
+                queues,
+                settings,
+                sealed,
+                hasWebHook,
+                logs.getFirst().topic());
     }
 
     /** Returns whether the logs were partitions when they were deleted. */
