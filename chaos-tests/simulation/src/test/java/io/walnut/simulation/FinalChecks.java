@@ -36,6 +36,7 @@ final class FinalChecks {
             "TierLeader.others",
             "KeyIndex.tailLocks",
             "AlterOperations.attributeLocks",
+            "QueueOperations.settingsLocks",
             "Listeners.all",
             "Schedules.all",
             "LogsState.listeners",

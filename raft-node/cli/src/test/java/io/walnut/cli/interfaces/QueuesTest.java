@@ -621,4 +621,19 @@ class QueuesTest {
         Await.await("retention goes on", () -> walnut.describe("kept").startOffset() == 3);
         assertThat(queue.describe().trimmed()).isZero();
     }
+
+    @Test
+    void concurrentChangesOfSettingsKeepEachOther() {
+        walnut.createLog("contended");
+        JobQueue queue = walnut.queue("contended", "q");
+        queue.create();
+        for (int round = 1; round <= 20; round++) {
+            queue.resume();
+            var paused = CompletableFuture.runAsync(queue::pause);
+            queue.create(QueueSettings.DEFAULTS.withMaxAttempts(round));
+            paused.join();
+            assertThat(queue.describe().paused()).isTrue();
+            assertThat(queue.describe().maxAttempts()).isEqualTo(round);
+        }
+    }
 }

@@ -38,9 +38,13 @@ import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Function;
+import java.util.stream.Stream;
 
 /**
  * Creates, describes, moves and deletes queues. A queue of a topic is one in each partition, including those that
@@ -49,6 +53,9 @@ import java.util.concurrent.CompletableFuture;
 public final class QueueOperations {
     private static final String DEAD_LETTER_SUFFIX = ".dead-letters";
     private static final int REQUESTS_AT_ONCE = 1_000;
+
+    private final List<ReentrantLock> settingsLocks =
+            Stream.generate(ReentrantLock::new).limit(256).toList();
 
     private final LogReplica replica;
     private final LogLeader leader;
@@ -151,78 +158,96 @@ public final class QueueOperations {
      */
     public List<Status> configure(CallContext call, String name, String queue, Changes changes, OffsetSpec start)
             throws ServiceException {
-        return calls.run(call, ServiceOperation.CONFIGURE_QUEUE, name, () -> {
-            ArgumentChecks.checkCursorName(queue);
-            shares.authorize(call, ServiceOperation.CONFIGURE_QUEUE, queue);
-            LogSeries series = lookup.resolveAtLeader(call, TopicName.of(name));
-            if (changes.onlyPauses()
-                    && replica.queues().settings(series.firstLogId(), queue).isEmpty()) {
-                lookup.catchUp(call, "knows no queue '" + queue + "'"); // it may have been deposed
-            }
-            if (changes.paused.orElse(false) || changes.keepsUnfinished.orElse(false)) {
-                leader.requireStateVersion(StateVersion.QUEUE_CONTROLS);
-            }
-            Optional<KnownTopic> topic = series.count() > 0 && replica.topics().areStored()
-                    ? replica.topics().find(name)
-                    : Optional.empty();
-            Optional<QueueSettings> ofTopic =
-                    topic.map(found -> found.state().queues().get(queue));
-            boolean tooWide = series.count() > TopicState.MAX_QUEUE_PARTITIONS && ofTopic.isEmpty();
-            if (queue.startsWith(ConsumerGroup.KAFKA_PREFIX) || tooWide) {
-                throw ServiceException.invalid(
-                        tooWide
-                                ? "topic '" + name + "' has " + series.count()
-                                        + " partitions; a queue can have at most " + TopicState.MAX_QUEUE_PARTITIONS
-                                : "the names that begin with " + ConsumerGroup.KAFKA_PREFIX
-                                        + " belong to Kafka's consumer groups; choose another one");
-            }
-            if (queue.startsWith(ConsumerGroup.SHARE_PREFIX)
-                    && (changes.lockMs.isPresent() || changes.maxAttempts.isPresent())) {
-                throw ServiceException.invalid(
-                        "the next fetch would replace this lock or number of attempts; set share.record.lock.duration.ms or share.delivery.count.limit for the group with Kafka's tools");
-            }
-            // Needed because dead letters are copies of the records.
-            LogCatalog.authorize(call, ServiceOperation.READ, series, 0);
-            List<LogOffset> starts =
-                    topics.offsets(call, ServiceOperation.CONFIGURE_QUEUE, series, start, Consistency.COMMITTED);
-            for (LogOffset each : starts) {
-                LogLookup.checkWithin(each.log(), each.offset());
-            }
-            Optional<QueueSettings> old = ofTopic.or(() -> replica.queues().settings(series.firstLogId(), queue));
-            if (old.isEmpty() && changes.onlyPauses()) {
-                throw notFound(name, queue);
-            }
-            QueueSettings settings = changes.applyTo(
-                    old.orElse(QueueSettings.DEFAULT),
-                    old.map(QueueSettings::deadLetterLog).orElse(name + DEAD_LETTER_SUFFIX));
-            if (settings.keepsUnfinished()
-                    != old.filter(QueueSettings::keepsUnfinished).isPresent()) {
-                LogCatalog.authorize(call, ServiceOperation.ALTER, series, 0); // this setting affects retention
-            }
-            leader.requireStateVersion(StateVersion.QUEUES);
-            if (!settings.deadLetterLog().isEmpty() && !changes.onlyPauses()) {
-                authorizeOtherPartitions(call, series);
-                prepareDeadLetters(call, settings.deadLetterLog(), starts);
-            }
-            if (topic.isPresent()) {
-                List<Long> offsets = ofTopic.isPresent()
-                        ? List.of()
-                        : starts.stream().map(LogOffset::offset).toList();
-                Result _ = wait.forChange(
-                        call,
-                        leader.apply(
-                                new Command.ConfigureTopicQueue(leader.nowMs(), series, queue, settings, offsets)));
-            } else {
-                // In an older state, the partitions that were added since the queue was created have only new jobs.
-                apply(
-                        call,
-                        starts.stream()
-                                .<QueueRequest>map(each -> new QueueRequest.Configure(
-                                        each.log().id(), queue, settings, old.isPresent() ? 0 : each.offset()))
-                                .toList());
-            }
-            return statuses(starts.stream().map(LogOffset::log).toList(), queue);
-        });
+        return calls.run(
+                call,
+                ServiceOperation.CONFIGURE_QUEUE,
+                name,
+                () -> changing(name, queue, () -> change(call, name, queue, changes, start)));
+    }
+
+    /** A command has all settings of a queue, so a change holds a lock from reading them until it is applied. */
+    private <T> T changing(String logOrTopic, String queue, CallRunner.Work<T> change) throws ServiceException {
+        String topic = LogName.partitionNumber(logOrTopic) < 0 ? logOrTopic : LogName.parent(logOrTopic);
+        ReentrantLock lock = settingsLocks.get(Math.floorMod(Objects.hash(topic, queue), settingsLocks.size()));
+        lock.lock(); // each holder waits for Raft only until append.timeout
+        try {
+            return change.run();
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    private List<Status> change(CallContext call, String name, String queue, Changes changes, OffsetSpec start)
+            throws ServiceException {
+        ArgumentChecks.checkCursorName(queue);
+        shares.authorize(call, ServiceOperation.CONFIGURE_QUEUE, queue);
+        LogSeries series = lookup.resolveAtLeader(call, TopicName.of(name));
+        if (changes.onlyPauses()
+                && replica.queues().settings(series.firstLogId(), queue).isEmpty()) {
+            lookup.catchUp(call, "knows no queue '" + queue + "'"); // it may have been deposed
+        }
+        if (changes.paused.orElse(false) || changes.keepsUnfinished.orElse(false)) {
+            leader.requireStateVersion(StateVersion.QUEUE_CONTROLS);
+        }
+        Optional<KnownTopic> topic = series.count() > 0 && replica.topics().areStored()
+                ? replica.topics().find(name)
+                : Optional.empty();
+        Optional<QueueSettings> ofTopic =
+                topic.map(found -> found.state().queues().get(queue));
+        boolean tooWide = series.count() > TopicState.MAX_QUEUE_PARTITIONS && ofTopic.isEmpty();
+        if (queue.startsWith(ConsumerGroup.KAFKA_PREFIX) || tooWide) {
+            throw ServiceException.invalid(
+                    tooWide
+                            ? "topic '" + name + "' has " + series.count() + " partitions; a queue can have at most "
+                                    + TopicState.MAX_QUEUE_PARTITIONS
+                            : "the names that begin with " + ConsumerGroup.KAFKA_PREFIX
+                                    + " belong to Kafka's consumer groups; choose another one");
+        }
+        if (queue.startsWith(ConsumerGroup.SHARE_PREFIX)
+                && (changes.lockMs.isPresent() || changes.maxAttempts.isPresent())) {
+            throw ServiceException.invalid(
+                    "the next fetch would replace this lock or number of attempts; set share.record.lock.duration.ms or share.delivery.count.limit for the group with Kafka's tools");
+        }
+        // Needed because dead letters are copies of the records.
+        LogCatalog.authorize(call, ServiceOperation.READ, series, 0);
+        List<LogOffset> starts =
+                topics.offsets(call, ServiceOperation.CONFIGURE_QUEUE, series, start, Consistency.COMMITTED);
+        for (LogOffset each : starts) {
+            LogLookup.checkWithin(each.log(), each.offset());
+        }
+        Optional<QueueSettings> old = ofTopic.or(() -> replica.queues().settings(series.firstLogId(), queue));
+        if (old.isEmpty() && changes.onlyPauses()) {
+            throw notFound(name, queue);
+        }
+        QueueSettings settings = changes.applyTo(
+                old.orElse(QueueSettings.DEFAULT),
+                old.map(QueueSettings::deadLetterLog).orElse(name + DEAD_LETTER_SUFFIX));
+        if (settings.keepsUnfinished()
+                != old.filter(QueueSettings::keepsUnfinished).isPresent()) {
+            LogCatalog.authorize(call, ServiceOperation.ALTER, series, 0); // this setting affects retention
+        }
+        leader.requireStateVersion(StateVersion.QUEUES);
+        if (!settings.deadLetterLog().isEmpty() && !changes.onlyPauses()) {
+            authorizeOtherPartitions(call, series);
+            prepareDeadLetters(call, settings.deadLetterLog(), starts);
+        }
+        if (topic.isPresent()) {
+            List<Long> offsets = ofTopic.isPresent()
+                    ? List.of()
+                    : starts.stream().map(LogOffset::offset).toList();
+            Result _ = wait.forChange(
+                    call,
+                    leader.apply(new Command.ConfigureTopicQueue(leader.nowMs(), series, queue, settings, offsets)));
+        } else {
+            // In an older state, the partitions that were added since the queue was created have only new jobs.
+            apply(
+                    call,
+                    starts.stream()
+                            .<QueueRequest>map(each -> new QueueRequest.Configure(
+                                    each.log().id(), queue, settings, old.isPresent() ? 0 : each.offset()))
+                            .toList());
+        }
+        return statuses(starts.stream().map(LogOffset::log).toList(), queue);
     }
 
     /**
@@ -253,12 +278,21 @@ public final class QueueOperations {
         }
     }
 
-    /** Creates a queue in one log, or replaces its settings, for a protocol that keeps those itself. Does not count as a request. */
-    public void ensure(CallContext call, LogInfo log, String queue, QueueSettings settings, long startOffset)
+    /** Creates a queue in one log, or changes its settings, for a protocol that keeps those itself. Does not count as a request. */
+    public void ensure(
+            CallContext call,
+            LogInfo log,
+            String queue,
+            Function<Optional<QueueSettings>, QueueSettings> change,
+            long startOffset)
             throws ServiceException {
         call.authorize(ServiceOperation.MOVE_CURSOR, log.name());
         leader.requireStateVersion(StateVersion.QUEUES);
-        apply(call, List.of(new QueueRequest.Configure(log.id(), queue, settings, startOffset)));
+        QueueSettings _ = changing(log.name(), queue, () -> {
+            QueueSettings settings = change.apply(settings(log, queue));
+            apply(call, List.of(new QueueRequest.Configure(log.id(), queue, settings, startOffset)));
+            return settings;
+        });
     }
 
     /** Returns the settings of a queue as this node knows them, without a check of permissions. */

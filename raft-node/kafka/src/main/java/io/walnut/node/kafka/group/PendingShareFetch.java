@@ -144,7 +144,7 @@ final class PendingShareFetch {
                             Consistency.LOCAL)
                     .getFirst()
                     .offset();
-            service.queues().ensure(request.call(), log, session.queue, wanted, start);
+            service.queues().ensure(request.call(), log, session.queue, settings::applyTo, start);
         }
 
         long term = takes.term();

@@ -12,7 +12,6 @@ import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.queue.QueueOperations;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.QueueInfo;
-import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.HashMap;
 import java.util.List;
@@ -71,9 +70,13 @@ final class ShareState implements Persister, PartitionMetadataClient, CallContex
         String queue = ShareSettings.queueName(group);
         return changeEach(request.groupTopicPartitionData(), (log, partition) -> {
                     if (partition.startOffset() >= 0) {
-                        QueueSettings settings = ShareSettings.of(configs, group)
-                                .applyTo(service.queues().settings(log, queue));
-                        service.queues().ensure(ownCall(), log, queue, settings, partition.startOffset());
+                        service.queues()
+                                .ensure(
+                                        ownCall(),
+                                        log,
+                                        queue,
+                                        ShareSettings.of(configs, group)::applyTo,
+                                        partition.startOffset());
                         service.queues().reset(ownCall(), log, queue, partition.startOffset(), OffsetRanges.NONE);
                     }
                 })
