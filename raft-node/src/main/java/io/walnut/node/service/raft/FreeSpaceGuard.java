@@ -24,6 +24,8 @@ public final class FreeSpaceGuard {
     /** The bytes that cursors, leases and producers have asked for since the disks last had free space. */
     private final AtomicLong reserveUsedBytes = new AtomicLong();
 
+    private final AtomicLong refusedCommands = new AtomicLong();
+
     /** @param ownDiskFull returns a message while this node's disk is full */
     FreeSpaceGuard(Supplier<Optional<String>> ownDiskFull, long segmentBytes) {
         this.ownDiskFull = ownDiskFull;
@@ -38,6 +40,11 @@ public final class FreeSpaceGuard {
     /** Returns whether records are refused. */
     public boolean isFull() {
         return !groupFull.isEmpty() || ownDiskFull.get().isPresent();
+    }
+
+    /** Returns how many commands have been refused, apart from plain appends. */
+    long refusedCommands() {
+        return refusedCommands.get();
     }
 
     /** Throws if the disks are full. */
@@ -60,6 +67,7 @@ public final class FreeSpaceGuard {
             check();
         } catch (ServiceException full) {
             if (!isAcceptedWhileFull(command)) {
+                refusedCommands.incrementAndGet();
                 throw full;
             }
         }

@@ -15,8 +15,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.LongPredicate;
 
 /**
- * Renews the locks of jobs after an outage, during which no consumer could extend them. An outage is a change of leader, or a pause of
- * this one. Until the locks are renewed, no job may be taken or become a dead letter. Thread-safe.
+ * Renews the locks of jobs after an outage, during which no consumer could extend them. An outage is a change of leader, a pause of
+ * this one, or a time in which full disks made it refuse commands. Until the locks are renewed, no job may be taken or become a dead letter. Thread-safe.
  */
 public final class LockRenewal {
     /** A leader whose time advances by more than this between two steps has been paused, as a suspended machine is. */
@@ -34,14 +34,17 @@ public final class LockRenewal {
     private final RaftMember raft;
     private final LogLeader leader;
     private final LogReplica replica;
+    private final FreeSpaceGuard freeSpace;
     private final Duration timeout;
 
     // Guarded by this.
     private CompletableFuture<Boolean> renewal = CompletableFuture.completedFuture(false);
     private long renewalTerm = -1;
     private long lastStepMs = NO_STEP;
+    private long refusedAtRenewal;
 
-    LockRenewal(RaftMember raft, LogLeader leader, LogReplica replica, Duration timeout) {
+    LockRenewal(RaftMember raft, LogLeader leader, LogReplica replica, FreeSpaceGuard freeSpace, Duration timeout) {
+        this.freeSpace = freeSpace;
         this.raft = raft;
         this.leader = leader;
         this.replica = replica;
@@ -71,8 +74,11 @@ public final class LockRenewal {
     /** The future says whether the renewal has succeeded. */
     private synchronized CompletableFuture<Boolean> current(long nowMs) {
         long gapMs = lastStepMs == NO_STEP ? 0 : nowMs - lastStepMs;
-        if (gapMs > PAUSE_MS || raft.term() != renewalTerm || !renewal.getNow(true)) {
-            boolean all = gapMs > LONG_PAUSE_MS || raft.term() != renewalTerm || !renewal.getNow(false);
+        long refused = freeSpace.refusedCommands();
+        boolean wasFull = refused != refusedAtRenewal && !freeSpace.isFull();
+        refusedAtRenewal = wasFull ? refused : refusedAtRenewal;
+        if (wasFull || gapMs > PAUSE_MS || raft.term() != renewalTerm || !renewal.getNow(true)) {
+            boolean all = wasFull || gapMs > LONG_PAUSE_MS || raft.term() != renewalTerm || !renewal.getNow(false);
             LongPredicate endangered = expiryMs -> all || (expiryMs >= nowMs - gapMs && expiryMs <= nowMs + gapMs);
             renewalTerm = raft.term();
             lastStepMs = NO_STEP;

@@ -70,7 +70,8 @@ public final class RaftLeader implements LogLeader, AutoCloseable {
         this.freeSpace = new FreeSpaceGuard(raft::storageFull, config.segmentBytes());
         this.heap =
                 new HeapGuard(raft.logs().pages()::state, config, heapBytes, metrics.heapRefused, raft.environment());
-        this.locks = new LockRenewal(raft, this, replica, config.append().timeout());
+        this.locks =
+                new LockRenewal(raft, this, replica, freeSpace, config.append().timeout());
         this.deleted = new DeletedLogExpiry(raft, freeSpace, heap, config);
         this.upgrade = new StateUpgrade(raft, this, nodeId);
         this.finalizer = new UpgradeFinalizer(raft, this, upgrade, config);

@@ -1,5 +1,6 @@
 package io.walnut.node.service.raft;
 
+import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
@@ -19,10 +20,12 @@ import io.walnut.node.service.state.CreatedLog;
 import io.walnut.node.task.Environment;
 import io.walnut.protocol.v1.EncodedBatch;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.AppendItem;
+import io.walnut.wal.logs.command.QueueRequest;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -226,6 +229,27 @@ class RaftLeaderTest {
         leader.apply(move(id, 3)).join();
         leader.freeSpace().groupFull("the disks are full again");
         assertThat(leader.apply(lease).join()).isInstanceOf(Result.Leased.class);
+    }
+
+    @Test
+    void aLockThatExpiresWhileTheDisksAreFullIsRenewedBeforeTheNextTake() throws Exception {
+        leader.submit(new Command.Upgrade(StateVersion.latest())).join();
+        long id = threeRecords().id();
+        leader.useQueue(new QueueRequest.Configure(id, "q", new QueueSettings(30_000, 5, 0, 0, ""), 0))
+                .join();
+        assertThat(leader.useQueue(new QueueRequest.Take(id, "q", 1, 1, 3, 1, 3))
+                        .join())
+                .isNotEmpty();
+        long takenMs = leader.nowMs();
+        leader.freeSpace().groupFull("the disks are full");
+        assertThatThrownBy(() -> leader.apply(new Command.CreateSeries(1, "topic", 2, Map.of(), "")))
+                .hasMessage("the disks are full");
+        await(() -> leader.nowMs() > takenMs + 1);
+
+        leader.freeSpace().groupFull("");
+        assertThat(leader.useQueue(new QueueRequest.Take(id, "q", 2, 2, 3, 1, 3))
+                        .join())
+                .isEmpty();
     }
 
     @Test
