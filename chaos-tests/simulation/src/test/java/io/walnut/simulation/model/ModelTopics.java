@@ -252,6 +252,17 @@ public final class ModelTopics {
             raise(joined, inherits ? lowestEpoch(all.subList(0, number)) : entry(all.getFirst()).epoch);
             addCursors(entry(all.getFirst()), joined);
         }
+        // partitions.md: "An undeleted partition keeps its own settings, but its queues are paused if those of the
+        // topic are."
+        if (number > 0 && isDeclared(log) && model.version() >= StateVersion.KEPT_TOPIC_CURSORS) {
+            entry(all.getFirst()).queues.forEach((queue, ofTopic) -> {
+                QueueSettings own = model.queues.settings(log, queue);
+                if (own.paused() != ofTopic.paused()) {
+                    model.queues.configure(
+                            new QueueRequest.Configure(log.id, queue, own.withPaused(ofTopic.paused()), 0));
+                }
+            });
+        }
     }
 
     void grown(List<ModelLog> before, ModelLog added) {

@@ -54,6 +54,10 @@ public record QueueSettings(
         this(lockMs, maxAttempts, backoffMs, delayMs, deadLetterLog, false, false);
     }
 
+    public QueueSettings withPaused(boolean isPaused) {
+        return new QueueSettings(lockMs, maxAttempts, backoffMs, delayMs, deadLetterLog, isPaused, keepsUnfinished);
+    }
+
     /** Creates settings from the fields that commands and images store. */
     public static QueueSettings decode(
             long lockMs, int attemptsAndFlags, long backoffMs, long delayMs, String deadLetterLog) {

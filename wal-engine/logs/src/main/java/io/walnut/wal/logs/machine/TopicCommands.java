@@ -14,6 +14,7 @@ import io.walnut.wal.logs.command.QueueRequest;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.state.CursorState;
 import io.walnut.wal.logs.state.Cursors;
+import io.walnut.wal.logs.state.JobQueue;
 import io.walnut.wal.logs.state.LogState;
 import io.walnut.wal.logs.state.PendingMarks;
 import java.util.Collection;
@@ -381,6 +382,9 @@ record TopicCommands(
             raise(next, epoch);
             count++;
         }
+        if (extendsTopic && applied.version() >= StateVersion.KEPT_TOPIC_CURSORS) {
+            followPauses(first, log);
+        }
         if (first.equals(log) && !replaces) {
             log.setTopic(log.topic().withPartitions(count));
         }
@@ -391,6 +395,19 @@ record TopicCommands(
         if (count > 1 || replaces) {
             partitionsChanged(first);
         }
+    }
+
+    /** The queues of a topic may have been paused or resumed while one of its partitions was deleted. */
+    private void followPauses(LogState first, LogState log) {
+        new TreeMap<>(first.topic().queues()).forEach((name, ofTopic) -> {
+            JobQueue queue = log.queues().get(name);
+            if (queue != null && queue.settings().paused() != ofTopic.paused()) {
+                Result _ = queueCommands.configure(
+                        new QueueRequest.Configure(
+                                log.id, name, queue.settings().withPaused(ofTopic.paused()), 0),
+                        clock.timeMs());
+            }
+        });
     }
 
     /** Marks partition 0 as changed. Readers that wait for new partitions watch it, and an older state would leave it unchanged. */
