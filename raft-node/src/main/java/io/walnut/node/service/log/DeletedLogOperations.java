@@ -65,13 +65,15 @@ public final class DeletedLogOperations {
             throws ServiceException {
         return calls.run(call, ServiceOperation.LIST, "", () -> {
             lookup.barrier(call, consistency);
+            long latestMs = leader.purgesEarly() ? replica.environment().millis() : Long.MAX_VALUE;
             return replica
                     .deletedLogs()
                     .recoverableUpTo(Long.MAX_VALUE)
                     .filter(log -> log.id() > afterId && log.name().startsWith(prefix) && maySee(replica, call, log))
                     .collect(Comparators.least(limit, Comparator.comparingLong(RecoverableLog::id)))
                     .stream()
-                    .map(log -> new Kept(log, log.deletedMs() + leader.keepDeletedMs(log.hasArchived())))
+                    .map(log -> new Kept(
+                            log, Math.min(latestMs, log.deletedMs() + leader.keepDeletedMs(log.hasArchived()))))
                     .toList();
         });
     }

@@ -59,7 +59,8 @@ public final class DeletedLogExpiry {
                 || heap.usage().bytes() >= heap.smallestLimit().bytes() / 100 * FULL_HEAP_PERCENT;
     }
 
-    private boolean isNearlyFull() {
+    /** Returns whether deleted logs go early. */
+    boolean isNearlyFull() {
         return raft.isShortOfSpace()
                 || raft.followers().values().stream().anyMatch(FollowerFields::storageFull)
                 || heap.smallestLimit().isNearlyReached(heap.usage());

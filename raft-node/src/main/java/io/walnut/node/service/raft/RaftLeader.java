@@ -91,6 +91,11 @@ public final class RaftLeader implements LogLeader, AutoCloseable {
     }
 
     @Override
+    public boolean purgesEarly() {
+        return deleted.isNearlyFull();
+    }
+
+    @Override
     public boolean isFull() {
         return deleted.isFull();
     }

@@ -35,6 +35,9 @@ public interface LogLeader {
     /** Returns how long a deletion can be undone, unless space runs short. */
     long keepDeletedMs(boolean hasArchived);
 
+    /** Returns whether deleted logs may be purged at any moment, because disk space or heap is short. */
+    boolean purgesEarly();
+
     /** Returns whether a disk or a heap is so full that a deletion must be final at once. */
     boolean isFull();
 
