@@ -83,7 +83,7 @@ final class GroupRedeliverCommand extends LetterCommand {
                     .isEmpty()) {
                 throw new BadLetterException(
                         "its record in log '" + letter.log() + "' is gone, or you may not read it",
-                        "append the letter's copy to another log with 'walnut group replay --to', or pass over such letters with --skip",
+                        "append the letter's copy to another log with 'walnut group replay --to'",
                         "gone");
             }
             if (origins.mayHaveProcessed(letter, stored)) {
@@ -111,16 +111,14 @@ final class GroupRedeliverCommand extends LetterCommand {
                     + "' is compacted by key, so the workers would get an old value after the newer ones";
             return origin.cursors().getOrDefault(group, 0L) <= letter.offset()
                     ? new BadLetterException(
-                            reason,
-                            "they have yet to read that record again, so pass over such letters with --skip",
-                            "to be read")
+                            reason, "they have yet to read that record again, so its letter is not needed", "unread")
                     : new BadLetterException(
                             reason,
                             "stop them, let them read again from there with 'walnut group seek " + ShellWord.of(group)
                                     + " "
                                     + letter.offset() + " --log " + letter.log()
-                                    + "', and pass over the letters with --skip before you start them",
-                            "compacted " + letter.log());
+                                    + "', and pass over the letters before you start them",
+                            "compacted:" + letter.log());
         }
 
         @Override

@@ -42,9 +42,8 @@ final class GroupReplayCommand extends LetterCommand {
 
     @Option(
             names = "--force",
-            description =
-                    "Replay even into a log that is compacted or has other consumers. Includes --skip, except for"
-                            + " the letters that another option would allow, that would change a history, or that have a malformed due time.")
+            description = "Replay even into a log that is compacted or has other consumers. Includes --skip, except for"
+                    + " the letters that --log would allow, or that have a malformed due time.")
     boolean force;
 
     private long unchecked;
@@ -184,7 +183,7 @@ final class GroupReplayCommand extends LetterCommand {
                 throw new BadLetterException(
                         "log '" + original.target
                                 + "' keeps the history of its keys, which would then have the record twice or out of order",
-                        "use 'walnut group redeliver' while the log has the record, replay into another log with --to, or pass over such letters with --skip",
+                        "use 'walnut group redeliver' while the log has the record, or replay into another log with --to",
                         "history");
             }
         }

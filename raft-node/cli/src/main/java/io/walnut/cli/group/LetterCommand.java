@@ -57,8 +57,15 @@ abstract class LetterCommand extends ClientCommand {
     @Option(
             names = "--skip",
             description =
-                    "Report and skip the letters that are refused, instead of stopping at the first one. Stops again at a letter that needs another decision.")
+                    "Report and skip the letters that are invalid, too large or not allowed by --log, instead of stopping at the first one.")
     boolean skip;
+
+    @Option(
+            names = "--skip-reason",
+            paramLabel = "REASON",
+            description =
+                    "Report and skip the valid letters that are refused for this reason, which the refusal names. Can be repeated.")
+    List<String> skippedReasons = List.of();
 
     @Option(
             names = "--restored",
@@ -92,9 +99,6 @@ abstract class LetterCommand extends ClientCommand {
     private long done;
     private long skipped;
     private long superseded;
-
-    /** The one decision that {@code --skip} makes in this run: that of the first refused letter, which a run without it has shown. */
-    private @Nullable String skippedDecision;
 
     /** @param verb the name of the command, whose past tense ends with "ed" */
     LetterCommand(Terminal terminal, String verb) {
@@ -196,7 +200,7 @@ abstract class LetterCommand extends ClientCommand {
             if (!evenIfProcessed) {
                 throw new BadLetterException(
                         "the group may have processed that record since, because it has been moved back, created anew, undeleted or restored, or the cluster upgraded",
-                        "if it has not, add --even-if-processed to use such letters; if it has, add --skip to pass over them for good. Either decides for all such letters: --skip --dry-run lists them, and --before-time limits them",
+                        "if it has not, add --even-if-processed. That decides for all such letters, unless --before-time limits them",
                         "processed");
             }
         }
@@ -272,16 +276,14 @@ abstract class LetterCommand extends ClientCommand {
             String letter = "the letter at offset " + offset + " of '" + name + "': "
                     + Printable.of(shortened(String.valueOf(reason.getMessage())));
             String advice = reason instanceof BadLetterException bad && bad.remedy != null ? bad.remedy : advice();
-            if (advice != null) {
-                String decision = reason instanceof BadLetterException bad ? bad.decision : "";
-                if (!skip || (skippedDecision != null && !skippedDecision.equals(decision))) {
-                    stopAt(offset);
-                    throw new BadInputException("cannot " + verb + " " + letter + "; " + advice
-                            + (skip
-                                    ? ". This run has skipped letters for another reason; a new run with --skip passes over these"
-                                    : ""));
-                }
-                skippedDecision = decision;
+            String decision = reason instanceof BadLetterException bad ? bad.decision : "";
+            if (advice != null && !(decision.isEmpty() ? skip : skippedReasons.contains(decision))) {
+                stopAt(offset);
+                throw new BadInputException("cannot " + verb + " " + letter + "; " + advice
+                        + (decision.isEmpty()
+                                ? ""
+                                : ". To pass over such letters for good, add --skip-reason " + decision
+                                        + "; with --dry-run, that lists them"));
             }
             warn((dryRun ? "would skip " : "skipping ") + letter);
             skipped++;

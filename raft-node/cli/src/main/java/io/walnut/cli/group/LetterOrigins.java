@@ -53,7 +53,7 @@ final class LetterOrigins {
         /** What the operator can do about a letter that is probably genuine, or null for any other letter. */
         final @Nullable String remedy;
 
-        /** Names the question that the operator must answer before the letter is skipped. Letters with the same one are skipped together. */
+        /** The value of {@code --skip-reason} that passes over the letter, or empty if {@code --skip} does. */
         final String decision;
 
         BadLetterException(String reason) {
@@ -139,8 +139,7 @@ final class LetterOrigins {
         if (!maySendLettersHere(name) && !named.contains(name)) {
             throw new BadLetterException(
                     "it names log '" + name + "', whose queue does not send its dead letters to '" + letters + "'",
-                    "if they are its letters, as after an undelete or a restore under another name, name that log or its topic with --log",
-                    "other dead-letter log");
+                    "if they are its letters, as after an undelete or a restore under another name, name that log or its topic with --log");
         }
         return log;
     }

@@ -272,7 +272,7 @@ class RedeliveryTest {
 
         walnut.createLog(name + ".retries");
         String replay = "group replay " + name + " " + name + ".dead --dry-run";
-        for (String options : List.of("", " --force", " --to " + name + ".retries")) {
+        for (String options : List.of("", " --force", " --skip", " --to " + name + ".retries")) {
             assertThat(ports.run("", replay + options).err()).contains("may have processed that record");
         }
         assertThat(ports.cli(replay + " --even-if-processed").path("to_replay").asInt())
@@ -285,7 +285,9 @@ class RedeliveryTest {
                 .isZero();
 
         int older = name.equals("sought") ? 1 : 0;
-        assertThat(ports.cli(redeliver(name) + " --skip").path("redelivered").asInt())
+        assertThat(ports.cli(redeliver(name) + " --skip-reason processed")
+                        .path("redelivered")
+                        .asInt())
                 .isEqualTo(older);
         assertThat(group(name).lag()).isEqualTo(older);
         assertThat(group(name).lettersToReplay()).isZero();
@@ -313,14 +315,18 @@ class RedeliveryTest {
         String replay = "group replay restored restored.dead";
         assertThat(ports.run("", replay + " --force").err()).contains("its log was restored from a backup");
         assertThat(ports.run("", replay + " --restored").err()).contains("group 'other' also reads");
-        assertThat(ports.cli(replay + " --skip --dry-run").path("skipped").asInt())
+        assertThat(ports.cli(replay + " --skip-reason restored --dry-run")
+                        .path("skipped")
+                        .asInt())
                 .isOne();
         assertThat(group("restored").lag()).isZero();
         assertThat(ports.cli(redeliver("restored") + " --restored --dry-run")
                         .path("to_redeliver")
                         .asInt())
                 .isOne();
-        assertThat(ports.cli(redeliver("restored") + " --skip").path("skipped").asInt())
+        assertThat(ports.cli(redeliver("restored") + " --skip-reason restored")
+                        .path("skipped")
+                        .asInt())
                 .isOne();
 
         walnut.append("restored", record("new poison"));
@@ -375,14 +381,18 @@ class RedeliveryTest {
         })) {
             await(() -> walnut.describe("prices.dead").endOffset() == 2);
         }
-        assertThat(ports.run("", redeliver("prices") + " --skip").err())
+        String first = DeadLetter.of(records("prices.dead").getFirst()).log();
+        assertThat(ports.run("", redeliver("prices") + " --skip-reason compacted:" + first)
+                        .err())
                 .contains("skipping the letter at offset 0", "cannot redeliver the letter at offset 1");
         assertThat(group("prices").lettersToReplay()).isOne();
         List.of("prices/0", "prices/1").forEach(log -> ports.cli("", "group seek prices 0 --log " + log));
         assertThat(ports.run("", redeliver("prices")).err())
                 .contains("have yet to read")
                 .doesNotContain("group seek");
-        assertThat(ports.cli(redeliver("prices") + " --skip").path("skipped").asInt())
+        assertThat(ports.cli(redeliver("prices") + " --skip-reason unread")
+                        .path("skipped")
+                        .asInt())
                 .isOne();
     }
 
@@ -572,7 +582,11 @@ class RedeliveryTest {
         }
         assertThat(group(name).lettersToReplay()).isOne();
 
-        assertThat(ports.cli(redeliver(name) + " --skip").path("skipped").asInt())
+        String reason = name.equals("compacted") ? "compacted:compacted" : "gone";
+        assertThat(refused.err()).contains("--skip-reason " + reason);
+        assertThat(ports.cli(redeliver(name) + " --skip-reason " + reason)
+                        .path("skipped")
+                        .asInt())
                 .isOne();
         assertThat(group(name).lettersToReplay()).isZero();
         assertThat(group(name).lag()).isZero();
@@ -615,7 +629,7 @@ class RedeliveryTest {
         walnut.commitCursor("reloaded", "reloaded", 2);
         String replay = "group replay reloaded reloaded.dead";
         assertThat(ports.run("", replay).err()).contains("the letter at offset 0", "may have processed that record");
-        ports.cli(replay + " --skip");
+        ports.cli(replay + " --skip-reason processed");
         assertThat(values("reloaded")).containsExactly("same", "new", "old");
     }
 }
