@@ -27,6 +27,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -64,11 +65,14 @@ public final class KeyIndex implements AutoCloseable {
      * @param readBarrier its future completes when this node has applied all committed entries
      */
     public KeyIndex(
-            PageReader pages, Path directory, Supplier<CompletableFuture<?>> readBarrier, Environment environment) {
+            PageReader pages,
+            Path directory,
+            Supplier<CompletableFuture<?>> readBarrier,
+            BooleanSupplier isDiskFull,
+            Environment environment) {
         this.environment = environment;
-
         this.pages = pages;
-        this.indexer = new KeyIndexer(pages, directory, readBarrier, environment);
+        this.indexer = new KeyIndexer(pages, directory, readBarrier, isDiskFull, environment);
         this.thread = Executors.newSingleThreadExecutor(environment.threads("key-index"));
         thread.execute(this::index);
     }

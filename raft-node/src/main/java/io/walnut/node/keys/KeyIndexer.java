@@ -49,6 +49,7 @@ final class KeyIndexer implements LogStateMachine.Listener {
     private final PageReader pages;
     private final Path directory;
     private final Supplier<CompletableFuture<?>> readBarrier;
+    private final BooleanSupplier isDiskFull;
     private final Map<Long, List<KeyFile>> files = new ConcurrentHashMap<>();
     private final Set<Long> changed = ConcurrentHashMap.newKeySet();
     private final Map<KeyFile, String> damaged = new ConcurrentHashMap<>();
@@ -60,9 +61,14 @@ final class KeyIndexer implements LogStateMachine.Listener {
     /** The files of an earlier run that have not been compared with their log yet. */
     private final Map<Long, List<KeyFile>> unchecked = new HashMap<>();
 
-    KeyIndexer(PageReader pages, Path directory, Supplier<CompletableFuture<?>> readBarrier, Environment environment) {
+    KeyIndexer(
+            PageReader pages,
+            Path directory,
+            Supplier<CompletableFuture<?>> readBarrier,
+            BooleanSupplier isDiskFull,
+            Environment environment) {
+        this.isDiskFull = isDiskFull;
         this.environment = environment;
-
         this.pages = pages;
         this.directory = directory;
         this.readBarrier = readBarrier;
@@ -183,13 +189,18 @@ final class KeyIndexer implements LogStateMachine.Listener {
         BooleanSupplier isLate = () -> environment.nanoTime() - beginNanos > TURN_NANOS;
         boolean more = false;
         if (needsFile(live, endOffset(list), end)) {
+            if (isDiskFull.getAsBoolean()) { // what is left is needed to store trims and a snapshot
+                throw new IOException(
+                        "the disk is full; add space, trim other logs, or turn the index of the keys off");
+            }
             HeapKeys keys = new HeapKeys(endOffset(list), history);
             keys.extend(new RecordScan(pages, logId), end, isLate);
             list.add(keys.write(directory, live.log()));
             publish(logId, list);
             more = keys.toOffset < end;
         }
-        for (KeyMerge merge; (merge = KeyMerge.due(old.newerThanAll(list), live, history)) != null; ) {
+        for (KeyMerge merge;
+                !isDiskFull.getAsBoolean() && (merge = KeyMerge.due(old.newerThanAll(list), live, history)) != null; ) {
             int position = list.indexOf(merge.inputs().getFirst());
             list.removeAll(merge.inputs());
             list.add(position, merge.run());

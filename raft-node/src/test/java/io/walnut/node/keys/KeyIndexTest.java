@@ -62,6 +62,7 @@ class KeyIndexTest {
     private final Set<Long> lost = ConcurrentHashMap.newKeySet();
     private final AtomicLong reads = new AtomicLong();
     private volatile LogStateMachine logs = new LogStateMachine();
+    private volatile boolean diskFull;
     private volatile long unreachable = -1;
     private volatile Runnable duringRead = () -> {};
     private final PageReader pages = new PageReader(() -> logs, lsn -> {
@@ -132,15 +133,15 @@ class KeyIndexTest {
     }
 
     private KeyIndex open() {
-        KeyIndex index =
-                new KeyIndex(pages, directory, () -> CompletableFuture.completedFuture(null), Environment.system());
+        KeyIndex index = new KeyIndex(
+                pages, directory, () -> CompletableFuture.completedFuture(null), () -> diskFull, Environment.system());
         logs.addListener(index.listener());
         return index;
     }
 
     private void writeFiles() throws IOException {
-        var indexer =
-                new KeyIndexer(pages, directory, () -> CompletableFuture.completedFuture(null), Environment.system());
+        var indexer = new KeyIndexer(
+                pages, directory, () -> CompletableFuture.completedFuture(null), () -> diskFull, Environment.system());
         while (indexer.step()) {
             assertThat(indexer.failure(1)).isNull();
         }
@@ -168,7 +169,8 @@ class KeyIndexTest {
     void aLogThatWasDeletedDuringALookupHasAllItsKeysWhenItIsBack() throws Exception {
         deleteBetweenTwoPages();
 
-        try (KeyIndex index = new KeyIndex(pages, directory, CompletableFuture::new, Environment.system())) {
+        try (KeyIndex index =
+                new KeyIndex(pages, directory, CompletableFuture::new, () -> diskFull, Environment.system())) {
             assertThat(index.newest(1, ByteBuffer.wrap(key(8)), deadline())).isEmpty();
             apply(new Command.Undelete(1, "a", false, false));
             check(index, IntStream.rangeClosed(1, 8));
@@ -509,5 +511,20 @@ class KeyIndexTest {
                 }
             }
         }
+    }
+
+    @Test
+    void nothingIsWrittenWhileTheDiskIsFull() throws IOException {
+        fill(0, 1_000);
+        var indexer = new KeyIndexer(
+                pages, directory, () -> CompletableFuture.completedFuture(null), () -> diskFull, Environment.system());
+        diskFull = true;
+        indexer.step();
+        assertThat(directory).isEmptyDirectory();
+        assertThat(indexer.failure(1)).hasMessageContaining("the disk is full");
+
+        diskFull = false;
+        indexer.step();
+        assertThat(indexer.files(1)).isNotEmpty();
     }
 }

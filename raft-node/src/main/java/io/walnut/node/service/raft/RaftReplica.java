@@ -65,7 +65,8 @@ public final class RaftReplica implements LogReplica, AutoCloseable {
         this.view = raft.logs();
         this.pages = view.pages();
         this.nodeId = nodeId;
-        this.keys = new KeyIndex(pages, keyDirectory, this::readBarrier, raft.environment());
+        this.keys = new KeyIndex(
+                pages, keyDirectory, this::readBarrier, () -> raft.storageFull().isPresent(), raft.environment());
         this.trims = new TopicTrims(pages, hiddenValues(), raft.environment());
         this.oldCopies = new OldCopies(pages, raft.environment());
         view.addListener(keys.listener());
