@@ -1,5 +1,6 @@
 package io.walnut.cli.append;
 
+import io.walnut.cli.group.CopiedLetters;
 import io.walnut.cli.log.LogCommand;
 import io.walnut.cli.log.Partitions;
 import io.walnut.cli.options.ClientOptions;

@@ -1,6 +1,7 @@
 package io.walnut.cli.append;
 
 import com.google.common.base.CharMatcher;
+import io.walnut.cli.group.CopiedLetters;
 import io.walnut.cli.options.ClientOptions;
 import io.walnut.cli.options.HeaderConverter;
 import io.walnut.cli.options.UsageErrors;
@@ -11,6 +12,7 @@ import io.walnut.client.Appender;
 import io.walnut.client.Header;
 import io.walnut.client.Record;
 import io.walnut.text.DueHeader;
+import io.walnut.text.Printable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -239,7 +241,12 @@ final class RecordOptions {
     Record record(byte[] source, int start, int length) throws IOException {
         if (format == Format.RECORDS) {
             Record copy = JsonLines.parse(lines, source, start, length);
-            Objects.requireNonNull(copiedLetters).check(lines, copy);
+            Optional<String> group = Objects.requireNonNull(copiedLetters).groupOf(copy);
+            if (group.isPresent()) {
+                throw new BadInputException("line " + lines + " is a dead letter of group '" + Printable.of(group.get())
+                        + "', and the target holds the letters of that group, so the copy would count as a new one;"
+                        + " use the original with 'walnut group redeliver', or copy it to another log");
+            }
             return copy;
         }
         Record record =

@@ -40,9 +40,6 @@ import picocli.CommandLine.Spec;
         synopsisSubcommandLabel = "COMMAND",
         description = "List, describe, move and delete consumer groups, and deliver their dead letters again.")
 public final class GroupCommand implements Runnable {
-    /** Followed by the name of a group, names the cursor that marks how far it has used the letters of a dead-letter log. */
-    public static final String LETTER_CURSOR_PREFIX = "replay/";
-
     private static final List<String> KAFKA_PREFIXES = List.of("kafka/", "share/");
     private static final String GROUP =
             "Name of the group. That of a Kafka group may be given without its prefix kafka/.";

@@ -121,6 +121,7 @@ final class GroupReplayCommand extends LetterCommand {
         private final @Nullable PartitionedLog target;
         private final boolean compactedTarget;
         private final Map<String, Boolean> keepsHistory = new HashMap<>();
+        private final Map<String, CopiedLetters> copiedLetters = new HashMap<>();
         private final List<Original> pending = new ArrayList<>();
         private long pendingBytes;
 
@@ -137,6 +138,7 @@ final class GroupReplayCommand extends LetterCommand {
             Original original = original(letter, stored);
             requireNoRepeatInHistory(original);
             requireValidDueTime(original.record);
+            requireNoCopiedLetter(original);
             if (origins.mayHaveProcessed(letter, stored)) {
                 if (origins.isFromCurrentLog(letter, stored) && hasLaterLetter(letter, stored)) {
                     return;
@@ -147,6 +149,9 @@ final class GroupReplayCommand extends LetterCommand {
                 } else if (origins.isFromCurrentLog(letter, stored)) {
                     doubtful++;
                 }
+            }
+            if (target != null && target.logs().stream().anyMatch(log -> origins.wasMovedBackIn(log, letter, stored))) {
+                requireEvenIfProcessed();
             }
             if (pending.size() == STEP_RECORDS || pendingBytes + original.sizeBytes() > STEP_BYTES) {
                 flush(stored.offset());
@@ -169,6 +174,20 @@ final class GroupReplayCommand extends LetterCommand {
                 warn("there are too many letters to compare, so a record that has failed twice is appended twice");
                 comparesLetters = false;
                 return false;
+            }
+        }
+
+        /** The group may itself read a dead-letter log. */
+        private void requireNoCopiedLetter(Original original) throws BadLetterException {
+            Optional<String> owner = copiedLetters
+                    .computeIfAbsent(to == null ? original.target : to, log -> new CopiedLetters(walnut, log))
+                    .groupOf(original.record);
+            if (owner.isPresent()) {
+                throw new BadLetterException(
+                        "its record is a dead letter of group '" + owner.get()
+                                + "', for which the copy would count as a new one",
+                        "use 'walnut group redeliver', or replay into another log with --to",
+                        "letter");
             }
         }
 

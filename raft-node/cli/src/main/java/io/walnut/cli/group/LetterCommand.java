@@ -34,7 +34,7 @@ import picocli.CommandLine.Parameters;
  * past its letters, so no letter is used twice, whichever of these commands runs.
  */
 abstract class LetterCommand extends ClientCommand {
-    static final String CURSOR_PREFIX = GroupCommand.LETTER_CURSOR_PREFIX;
+    static final String CURSOR_PREFIX = "replay/";
     static final int STEP_RECORDS = 100;
 
     static final String SKIP_ADVICE =

@@ -171,23 +171,28 @@ final class LetterOrigins {
 
     /** Returns whether the group may have processed the record since its letter, because it has been moved back over it. */
     boolean mayHaveProcessed(DeadLetter letter, StoredRecord stored) {
-        return rereads(letter, stored).findAny().isPresent();
+        return rereads(letter.log(), letter, stored).findAny().isPresent();
     }
 
     /** Returns whether the group is known to have been moved back over the record since its letter, in its log or in a copy of that. */
     boolean wasMovedBack(DeadLetter letter, StoredRecord stored) {
-        return rereads(letter, stored).anyMatch(reread -> !reread.assumed())
+        return rereads(letter.log(), letter, stored).anyMatch(reread -> !reread.assumed())
                 && (isFromCurrentLog(letter, stored)
                         || letter.offset()
                                 < restoredEnds.computeIfAbsent(
                                         letter.log(),
                                         name -> RawDetails.of(walnut, name).getRestoredEndOffset())
-                        || mayHaveRecord(letter, stored));
+                        || mayHaveRecord(letter.log(), letter, stored));
     }
 
-    private boolean mayHaveRecord(DeadLetter letter, StoredRecord stored) {
+    /** The same for another log, which may be that of the letter under a new name. */
+    boolean wasMovedBackIn(String log, DeadLetter letter, StoredRecord stored) {
+        return rereads(log, letter, stored).anyMatch(reread -> !reread.assumed()) && mayHaveRecord(log, letter, stored);
+    }
+
+    private boolean mayHaveRecord(String log, DeadLetter letter, StoredRecord stored) {
         try (LogReader reader = walnut.read(
-                letter.log(),
+                log,
                 ReadOptions.from(Math.max(0, letter.offset()))
                         .max(1)
                         .skipTrimmed()
@@ -207,7 +212,7 @@ final class LetterOrigins {
                 && headers(record.record()).equals(headers(DeadLetter.original(letter)));
     }
 
-    private Stream<ConsumerGroups.Reread> rereads(DeadLetter letter, StoredRecord stored) {
+    private Stream<ConsumerGroups.Reread> rereads(String log, DeadLetter letter, StoredRecord stored) {
         if (rereads == null) {
             rereads = new HashMap<>();
             try {
@@ -219,7 +224,7 @@ final class LetterOrigins {
                 // A replay into another log needs neither the group nor its logs.
             }
         }
-        return rereads.getOrDefault(letter.log(), List.of()).stream()
+        return rereads.getOrDefault(log, List.of()).stream()
                 .filter(reread -> reread.mayHaveProcessed(letter, stored.timestamp()));
     }
 

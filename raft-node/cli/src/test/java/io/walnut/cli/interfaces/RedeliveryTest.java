@@ -632,4 +632,27 @@ class RedeliveryTest {
         ports.cli(replay + " --skip-reason processed");
         assertThat(values("reloaded")).containsExactly("same", "new", "old");
     }
+
+    @Test
+    void aReplayKnowsOfASeekInALogThatHasReturnedUnderAnotherName() throws Exception {
+        create("renamed", LogSettings.KEEP_ALL, "poison");
+        failAll("renamed");
+        ports.cli("", "group seek renamed 0");
+        walnut.delete("renamed");
+        ports.cli("", "log undelete renamed --as renamed.new");
+        assertThat(ports.run("", "group replay renamed renamed.dead --to renamed.new")
+                        .err())
+                .contains("may have processed that record");
+    }
+
+    @Test
+    void aReplayPutsNoLetterIntoTheDeadLetterLogOfAnotherGroup() throws Exception {
+        create("inner", LogSettings.KEEP_ALL, "poison");
+        failAll("inner");
+        ports.cli(redeliver("inner"));
+        failAll("inner.dead");
+        assertThat(ports.run("", "group replay inner.dead inner.dead.dead").err())
+                .contains("is a dead letter of group 'inner'");
+        assertThat(values("inner.dead")).hasSize(1);
+    }
 }
