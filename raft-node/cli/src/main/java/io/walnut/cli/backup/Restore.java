@@ -7,7 +7,6 @@ import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.storage.EntryBytes;
 import io.walnut.wal.BatchTooLargeException;
 import io.walnut.wal.WalRecord;
-import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackIds;
 import io.walnut.wal.logs.command.Command;
@@ -190,55 +189,35 @@ public final class Restore implements AutoCloseable {
         return backup;
     }
 
-    /**
-     * Returns the index to restore for a point in time. Trims and seals have no timestamp. Those that follow the last timestamped entry up
-     * to that time are left out, so that more records are kept. For the same reason, a command without a timestamp is included if it
-     * returns a log, and no other change comes before it.
-     */
+    /** Returns the index to restore for a point in time. */
     private long indexAt(Instant time, Path scratch) throws IOException, InterruptedException {
         int before =
                 (int) ids.stream().takeWhile(id -> !id.time().isAfter(time)).count();
-        long index = before == 0 ? -1 : ids.get(before - 1).index();
-        long lsn = index + 1;
-        boolean leftOut = false;
+        var point = new PointInTime(time, before == 0 ? -1 : ids.get(before - 1).index());
+        long lsn = point.index() + 1;
         try (BackupEntries entries = new BackupEntries(archive, scratch)) {
             for (int position = before; position < ids.size(); position++) {
                 Backup next = read(position);
-                long last = ids.get(position).index();
-
-                for (; lsn <= last; lsn++) {
-                    Optional<ByteBuffer> bytes =
-                            EntryBytes.command(entries.read(next, lsn).payload());
-                    if (bytes.isEmpty()) {
-                        continue;
+                try {
+                    for (; lsn <= ids.get(position).index(); lsn++) {
+                        Optional<ByteBuffer> command =
+                                EntryBytes.command(entries.read(next, lsn).payload());
+                        if (command.isPresent()) {
+                            point.add(lsn, BackupEntries.decode(command.get()));
+                        }
                     }
-                    Command command = BackupEntries.decode(bytes.get());
-                    long timeMs = BackupEntries.timeMs(command);
-                    if (timeMs > time.toEpochMilli()) {
-                        return index;
-                    }
-                    if (timeMs > 0
-                            || (!leftOut
-                                    && (command instanceof Command.Undelete
-                                            || command instanceof Command.FinishRestore))) {
-                        index = lsn;
-                        leftOut = false;
-                    } else if (!isPartOfRestore(command)) {
-                        leftOut = true;
+                } catch (BackupEntries.MissingEntryException e) {
+                    if (!point.isPassed()) {
+                        throw e;
                     }
                 }
-                if (next.completeMs() >= time.toEpochMilli()) {
-                    return index;
+                if (point.isPassed() || next.completeMs() >= time.toEpochMilli()) {
+                    point.requireCertain(Math.max(ids.get(position).time().toEpochMilli(), next.completeMs()));
+                    return point.index();
                 }
             }
         }
         throw tooLate();
-    }
-
-    private static boolean isPartOfRestore(Command command) {
-        return command instanceof Command.ImportState
-                || command instanceof Command.ImportKeys
-                || (command instanceof Command.Configure configure && LogName.isOfRestore(configure.name()));
     }
 
     private IOException tooLate() {
