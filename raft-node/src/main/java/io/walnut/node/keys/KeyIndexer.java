@@ -1,5 +1,6 @@
 package io.walnut.node.keys;
 
+import com.google.common.collect.Iterables;
 import io.walnut.node.read.LogDeletedException;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.read.RecordScan;
@@ -26,6 +27,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -57,6 +59,10 @@ final class KeyIndexer implements LogStateMachine.Listener {
     private final AtomicBoolean allChanged = new AtomicBoolean(true);
     private final OldKeyFiles old = new OldKeyFiles();
     private boolean loaded;
+    private long steps;
+
+    /** The step in which each log with archived records has last failed, unless it has succeeded since. */
+    private final Map<Long, Long> failedAtStep = new HashMap<>();
 
     /** The files of an earlier run that have not been compared with their log yet. */
     private final Map<Long, List<KeyFile>> unchecked = new HashMap<>();
@@ -125,14 +131,27 @@ final class KeyIndexer implements LogStateMachine.Listener {
         }
         dropDamaged();
         boolean more = false;
-        for (long logId : List.copyOf(changed)) {
+        boolean moreLocal = false;
+        boolean archiveFails = false;
+        // A store that hangs must not hold up the logs that do not need it. The others take turns at being the first to
+        // try it.
+        Map<Boolean, List<Long>> byArchive = changed.stream().collect(Collectors.partitioningBy(this::isArchived));
+        List<Long> archived = new ArrayList<>(byArchive.getOrDefault(true, List.of()));
+        archived.sort(Comparator.comparing(logId -> failedAtStep.getOrDefault(logId, 0L)));
+        steps++;
+        for (long logId : Iterables.concat(byArchive.getOrDefault(false, List.of()), archived)) {
+            if (isArchived(logId) && (archiveFails || (moreLocal && !failedAtStep.isEmpty()))) {
+                continue;
+            }
             changed.remove(logId);
             try {
                 if (update(logId)) {
                     changed.add(logId);
                     more = true;
+                    moreLocal |= !isArchived(logId);
                 }
                 failures.remove(logId);
+                failedAtStep.remove(logId);
             } catch (KeyFile.DamagedException e) {
                 report(e);
             } catch (LogDeletedException e) {
@@ -142,6 +161,10 @@ final class KeyIndexer implements LogStateMachine.Listener {
                     return false;
                 }
                 changed.add(logId);
+                if (isArchived(logId)) {
+                    archiveFails = true;
+                    failedAtStep.put(logId, steps);
+                }
                 if (failures.put(logId, e) == null) {
                     LOG.warn(
                             "cannot index the keys of the log with the id {}; will try again: {}", logId, e.toString());
@@ -149,6 +172,10 @@ final class KeyIndexer implements LogStateMachine.Listener {
             }
         }
         return more;
+    }
+
+    private boolean isArchived(long logId) {
+        return !pages.state().archive().extents(logId).isEmpty();
     }
 
     private boolean isIndexed(long logId) {

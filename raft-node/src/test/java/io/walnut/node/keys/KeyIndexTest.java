@@ -12,6 +12,10 @@ import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.archive.BatchSummary;
+import io.walnut.wal.logs.archive.Extent;
+import io.walnut.wal.logs.archive.Pack;
+import io.walnut.wal.logs.archive.PackId;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.FirstAppend;
 import io.walnut.wal.logs.command.KeyChecks;
@@ -40,6 +44,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongFunction;
 import java.util.function.LongPredicate;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
@@ -526,5 +531,34 @@ class KeyIndexTest {
         diskFull = false;
         indexer.step();
         assertThat(indexer.files(1)).isNotEmpty();
+    }
+
+    @Test
+    void aFailingArchiveIsTriedOnceInAStepAndAfterTheLocalLogs() throws IOException {
+        apply(new Command.Upgrade(5));
+        Map<Setting, Long> archived =
+                Map.of(Setting.COMPACT_BY_KEY, 0L, Setting.INDEX_KEYS, 1L, Setting.KEEP_LOCAL_MS, 1L);
+        apply(new Command.Configure(1, "a", 1, false, archived));
+        apply(new Command.Configure(1, "b", 0, true, archived));
+        apply(new Command.Configure(1, "local", 0, true, Map.of(Setting.COMPACT_BY_KEY, 1L)));
+        Command.AppendItem batch = batch(0, IntStream.range(0, 300));
+        LongFunction<Command.AppendItem> to = id -> new Command.AppendItem(
+                id, 0, 0, 0, 300, batch.crc32c(), batch.bytes().duplicate());
+        apply(new Command.Append(5, List.of(to.apply(3))));
+        unreachable = wal.size();
+        apply(new Command.Append(5, List.of(to.apply(1), to.apply(2))));
+        for (long id = 1; id <= 2; id++) {
+            var pack = new Pack(new PackId(1, id), "history", 10_000, 0);
+            var summary = new BatchSummary(0, 300, batch.bytes().remaining(), 5, 5, 5, 5);
+            apply(new Command.Archive(pack, List.of(new Extent(id, pack.id(), 0, 10_000, 10, 0, summary))));
+            assertThat(logs.archive().extents(id).isEmpty()).isFalse();
+        }
+        var indexer = new KeyIndexer(
+                pages, directory, () -> CompletableFuture.completedFuture(null), () -> false, Environment.system());
+        indexer.step();
+        assertThat(indexer.files(3)).isNotEmpty();
+        assertThat(indexer.failure(1) == null).isNotEqualTo(indexer.failure(2) == null);
+        indexer.step();
+        assertThat(Stream.of(1, 2).map(indexer::failure)).doesNotContainNull();
     }
 }
