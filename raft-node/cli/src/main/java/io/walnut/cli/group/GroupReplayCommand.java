@@ -145,13 +145,19 @@ final class GroupReplayCommand extends LetterCommand {
                 }
                 // Earlier releases replayed all letters, so only a move that is known stops this one.
                 if (origins.wasMovedBack(letter, stored)) {
+                    if (target == null && original.holder.equals(letter.log())) {
+                        requirePassed(letter.log(), letter);
+                    }
                     requireEvenIfProcessed();
                 } else if (origins.isFromCurrentLog(letter, stored)) {
                     doubtful++;
                 }
             }
-            if (target != null && target.logs().stream().anyMatch(log -> origins.wasMovedBackIn(log, letter, stored))) {
-                requireEvenIfProcessed();
+            for (String log : target == null ? List.<String>of() : target.logs()) {
+                if (origins.wasMovedBackIn(log, letter, stored)) {
+                    requirePassed(log, letter);
+                    requireEvenIfProcessed();
+                }
             }
             if (pending.size() == STEP_RECORDS || pendingBytes + original.sizeBytes() > STEP_BYTES) {
                 flush(stored.offset());
@@ -174,6 +180,15 @@ final class GroupReplayCommand extends LetterCommand {
                 warn("there are too many letters to compare, so a record that has failed twice is appended twice");
                 comparesLetters = false;
                 return false;
+            }
+        }
+
+        private void requirePassed(String log, DeadLetter letter) throws BadLetterException {
+            if (origins.isAheadOfGroup(log, letter)) {
+                throw new BadLetterException(
+                        "the group has been moved back, and gets that record again from log '" + log + "'",
+                        "a replay would give it a second copy",
+                        "unread");
             }
         }
 

@@ -44,7 +44,7 @@ final class LetterOrigins {
     private final Set<String> queues = new HashSet<>();
     private final Map<String, Instant> created = new HashMap<>();
     private final Map<String, Long> restoredEnds = new HashMap<>();
-    private @Nullable Map<String, List<ConsumerGroups.Reread>> rereads;
+    private @Nullable Map<String, ConsumerGroups.Position> positions;
 
     /** Says why one letter cannot be used. The message may quote the letter. */
     static final class BadLetterException extends Exception {
@@ -212,20 +212,30 @@ final class LetterOrigins {
                 && headers(record.record()).equals(headers(DeadLetter.original(letter)));
     }
 
+    /** Returns whether the position of the group in a log is not past the offset of the letter's record. */
+    boolean isAheadOfGroup(String log, DeadLetter letter) {
+        return position(log).filter(at -> at.offset() <= letter.offset()).isPresent();
+    }
+
     private Stream<ConsumerGroups.Reread> rereads(String log, DeadLetter letter, StoredRecord stored) {
-        if (rereads == null) {
-            rereads = new HashMap<>();
+        return position(log).stream()
+                .flatMap(at -> at.rereads().stream())
+                .filter(reread -> reread.mayHaveProcessed(letter, stored.timestamp()));
+    }
+
+    private Optional<ConsumerGroups.Position> position(String log) {
+        if (positions == null) {
+            positions = new HashMap<>();
             try {
                 for (ConsumerGroups.Position at :
                         walnut.groups().describe(group).positions()) {
-                    rereads.put(at.log(), at.rereads());
+                    positions.put(at.log(), at);
                 }
             } catch (WalnutException.LogNotFound | WalnutException.PermissionDenied e) {
                 // A replay into another log needs neither the group nor its logs.
             }
         }
-        return rereads.getOrDefault(log, List.of()).stream()
-                .filter(reread -> reread.mayHaveProcessed(letter, stored.timestamp()));
+        return Optional.ofNullable(positions.get(log));
     }
 
     /** Returns whether the log that a letter names already existed when the letter was written. The group must have a position there. */

@@ -599,8 +599,9 @@ class RedeliveryTest {
         ports.cli("", "group seek undone 1");
         walnut.delete("undone");
         ports.cli("", "log undelete undone");
-        assertThat(ports.run("", "group replay undone undone.dead").err())
-                .contains("the letter at offset 1", "may have processed that record");
+        assertThat(ports.run("", "group replay undone undone.dead --even-if-processed")
+                        .err())
+                .contains("the letter at offset 1", "gets that record again");
         assertThat(values("undone")).containsExactly("first", "second", "first");
     }
 
@@ -642,7 +643,7 @@ class RedeliveryTest {
         ports.cli("", "log undelete renamed --as renamed.new");
         assertThat(ports.run("", "group replay renamed renamed.dead --to renamed.new")
                         .err())
-                .contains("may have processed that record");
+                .contains("gets that record again");
     }
 
     @Test
