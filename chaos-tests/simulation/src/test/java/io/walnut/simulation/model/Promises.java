@@ -63,7 +63,13 @@ public final class Promises {
 
     /** Demands that these records are committed, from an offset on, and returns their log. */
     public ModelLog acknowledged(String name, long offset, List<WrittenRecord> batch) {
+        return acknowledged(name, 0, offset, batch);
+    }
+
+    /** The same for an answer with the id of its log, or 0. Logs that have had the name can have the same records at one offset. */
+    public ModelLog acknowledged(String name, long logId, long offset, List<WrittenRecord> batch) {
         return model.partitionSince(name, -1)
+                .filter(log -> logId == 0 || log.id == logId)
                 .filter(log -> log.records.subMap(offset, offset + batch.size()).values().stream()
                         .map(record -> record.payload)
                         .toList()

@@ -307,7 +307,7 @@ public final class SimulatedClient implements CallContext.Source {
 
     public void acknowledged(NewBatch batch, AppendReceipt receipt) {
         ModelLog log = scene.model.promises.acknowledged(
-                batch.log(), receipt.firstOffset(), WrittenRecord.decode(batch.records()));
+                batch.log(), receipt.logId(), receipt.firstOffset(), WrittenRecord.decode(batch.records()));
         ModelRecord first = log.records.get(receipt.firstOffset());
         check(
                 receipt.nextOffset() == receipt.firstOffset() + batch.count()
