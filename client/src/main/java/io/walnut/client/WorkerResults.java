@@ -33,8 +33,10 @@ final class WorkerResults {
         record Batch(AppendCondition condition, List<Record> records) {}
         Map<String, Batch> batches = new LinkedHashMap<>();
         Map<String, Integer> routedBy = routedBy(results);
+        requireOneAppendPerGuardedTopic(results, inputs);
         for (LogAppend append : results) {
             if (append.records().isEmpty()) {
+                requireNoGuard(append, results);
                 continue;
             }
             Batch batch = batches.get(append.log());
@@ -58,6 +60,39 @@ final class WorkerResults {
             joined.add(new LogAppend(log, batch.condition(), records));
         });
         return joined;
+    }
+
+    /** Versions guard keys in all partitions, and are checked before any result is stored, so they would miss the results of other records. */
+    private static void requireOneAppendPerGuardedTopic(List<LogAppend> results, int inputs) throws NotJoinable {
+        if (inputs == 1
+                || results.stream()
+                        .allMatch(append -> append.condition().keyVersions().isEmpty())) {
+            return;
+        }
+        Map<String, Integer> appends = new HashMap<>();
+        results.forEach(append -> appends.merge(topicOf(append.log()), 1, Integer::sum));
+        for (LogAppend append : results) {
+            if (!append.condition().keyVersions().isEmpty() && appends.getOrDefault(topicOf(append.log()), 0) > 1) {
+                throw new NotJoinable(
+                        "the results of several records depend on the keys of '" + topicOf(append.log()) + "'", false);
+            }
+        }
+    }
+
+    private static String topicOf(String log) {
+        return log.matches(".+/[0-9]+") ? LogNames.parent(log) : log;
+    }
+
+    /** An append without records is not sent, so the other results would be stored whether or not its condition holds. */
+    private static void requireNoGuard(LogAppend empty, List<LogAppend> results) throws NotJoinable {
+        AppendCondition condition = empty.condition();
+        if ((condition.key() != null || !condition.keyVersions().isEmpty())
+                && results.stream().anyMatch(other -> !other.records().isEmpty())) {
+            throw new NotJoinable(
+                    "the handler returned an append to log '" + empty.log()
+                            + "' with a condition on a key, but without records; expected at least one, because the condition is not checked otherwise",
+                    false);
+        }
     }
 
     /**
