@@ -656,4 +656,17 @@ class RedeliveryTest {
                 .contains("is a dead letter of group 'inner'");
         assertThat(values("inner.dead")).hasSize(1);
     }
+
+    @Test
+    void aLetterOfASuccessorIsNotReplayedIntoTheUndeletedLog() throws Exception {
+        create("former", LogSettings.KEEP_ALL, "same");
+        walnut.commitCursor("former", "former", 1);
+        long id = walnut.describe("former").id();
+        walnut.delete("former");
+        create("former", LogSettings.KEEP_ALL, "same");
+        failAll("former");
+        walnut.delete("former");
+        ports.cli("", "log undelete former --id " + id);
+        assertThat(ports.run("", "group replay former former.dead").err()).contains("may have processed that record");
+    }
 }
