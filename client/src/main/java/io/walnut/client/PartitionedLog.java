@@ -245,7 +245,6 @@ public final class PartitionedLog {
      * Returns the newest record of a key in a topic that is compacted or indexes its keys, whichever partition has it.
      *
      * @param options as for {@link Walnut#get(String, byte[], ReadOptions)}
-     * @throws WalnutException.Refused if the topic has more than 1,000 partitions, and the key is not in {@link #partition}
      */
     public Optional<TopicRecord> get(byte[] key, ReadOptions options) {
         return getVersioned(key, options).newest();

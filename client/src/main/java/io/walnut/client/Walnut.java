@@ -616,7 +616,7 @@ public final class Walnut extends AppendedLogs implements AutoCloseable {
      * Returns a builder of a {@link Worker} that shares logs with the other workers of a group.
      *
      * @param group name of the group, and of its cursor in each log
-     * @param logs the same for all workers of the group
+     * @param logs those that this worker may read. While the group has workers of 0.5.0, they must be the same for all
      */
     public Worker.Builder worker(String group, Collection<String> logs) {
         cluster.transport().checkOpen();
