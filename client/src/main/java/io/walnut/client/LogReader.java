@@ -155,6 +155,10 @@ public final class LogReader implements AutoCloseable, Iterable<StoredRecord> {
         return fetcher.lastBoundary();
     }
 
+    long logId() {
+        return fetcher.logId();
+    }
+
     String lastSender() {
         return fetcher.lastSender();
     }

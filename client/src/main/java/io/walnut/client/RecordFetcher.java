@@ -126,6 +126,11 @@ final class RecordFetcher {
         return endOffset;
     }
 
+    /** Returns the id of the log, or 0 before the first message. */
+    long logId() {
+        return logId;
+    }
+
     long lastBoundary() {
         return lastBoundary;
     }

@@ -79,6 +79,7 @@ public final class TopicReader implements AutoCloseable {
     private final boolean tail;
     private final Function<String, ReadOptions> options;
     private final ReadOrder order;
+    private final SameTopicCheck sameTopic;
 
     /** The partitions that the caller has named. */
     private final Set<String> chosen;
@@ -110,6 +111,7 @@ public final class TopicReader implements AutoCloseable {
         this.unopened = new ArrayDeque<>(tail ? from.keySet() : List.of());
         this.chosen = Set.copyOf(from.keySet());
         this.order = new ReadOrder(topic.name(), tail);
+        this.sameTopic = new SameTopicCheck(walnut.cluster, topic.name());
         order.add(from.keySet());
     }
 
@@ -303,6 +305,9 @@ public final class TopicReader implements AutoCloseable {
                 reader.takeArrived(records, BATCH_RECORDS, BATCH_BYTES, Long.MAX_VALUE);
             } catch (RuntimeException e) {
                 failed = e;
+            }
+            if (!tail && !records.isEmpty()) { // a tail has all partitions open, and fails when they are deleted
+                sameTopic.check(log, reader);
             }
             if (!deliver(log, records, reader.lastBoundary(), progress)) {
                 return;

@@ -353,4 +353,20 @@ class TopicsByNameTest {
         assertThat(ports.cli("group seek unread start").findValuesAsText("log"))
                 .containsExactly("unread/0", "unread/1");
     }
+
+    @Test
+    void aReadFailsIfAnotherTopicTakesTheName() {
+        PartitionedLog topic = ports.java.partitioned("replaced");
+        Runnable fill = () -> {
+            topic.create(2, LogSettings.KEEP_ALL);
+            topic.logs().forEach(log -> ports.java.append(log, Record.of(new byte[1])));
+        };
+        fill.run();
+        try (TopicReader reader = topic.read(topic.offsets(OffsetSelector.START))) {
+            assertThat(reader.next()).isNotNull();
+            topic.delete();
+            fill.run();
+            assertThatThrownBy(reader::next).isInstanceOf(WalnutException.LogNotFound.class);
+        }
+    }
 }
