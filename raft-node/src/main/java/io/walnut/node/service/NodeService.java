@@ -162,7 +162,7 @@ public final class NodeService implements AutoCloseable {
         this.deadLetters = new DeadLetters(replica, leader, names, config, new AppendMeter(metrics));
         this.groups = new GroupOperations(replica, leader, lookup, shares, catalog, topics, cursors, queues);
         this.lag = new LagOperations(replica, calls, environment, config.cursorsInMetrics());
-        this.failures = new WorkerFailures(replica, leader, calls);
+        this.failures = new WorkerFailures(replica, leader, shares, calls);
         metrics.seriesOfLogs(
                 Metric.WALNUT_WORKER_FAILING_OFFSET, visible -> failures.series(visible, config.cursorsInMetrics()));
         this.redeliveries = new RedeliveryOperations(replica, leader, lookup, shares, wait, calls);

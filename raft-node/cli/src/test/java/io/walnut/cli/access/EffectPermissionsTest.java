@@ -27,7 +27,9 @@ import io.walnut.node.security.SecureCluster;
 import io.walnut.protocol.v1.AccessServiceGrpc;
 import io.walnut.protocol.v1.AclEntry;
 import io.walnut.protocol.v1.ChangeAclsRequest;
+import io.walnut.protocol.v1.GroupServiceGrpc;
 import io.walnut.protocol.v1.RecordBatch;
+import io.walnut.protocol.v1.ReportFailureRequest;
 import io.walnut.protocol.v1.RouteRecordsRequest;
 import io.walnut.protocol.v1.TopicServiceGrpc;
 import io.walnut.testing.Await;
@@ -307,6 +309,12 @@ class EffectPermissionsTest {
         admin.command("acl add user read --group app --prefixed");
         admin.command("acl add user read --group app:billing --deny");
         assertThatThrownBy(() -> user.java.queue("odd", queue).take(1, Duration.ZERO))
+                .hasMessageContaining("an ACL denies");
+        var report = ReportFailureRequest.newBuilder()
+                .setLog("odd/0")
+                .setCursor(queue)
+                .build();
+        assertThatThrownBy(() -> user.java.admin().call(GroupServiceGrpc.getReportFailureMethod(), report))
                 .hasMessageContaining("an ACL denies");
     }
 

@@ -9,6 +9,7 @@ import io.walnut.node.service.call.CallRunner;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceOperation;
 import io.walnut.node.service.coordinator.ConsumerGroup;
+import io.walnut.node.service.coordinator.ShareQueues;
 import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.LogInfo;
@@ -31,6 +32,7 @@ public final class WorkerFailures {
 
     private final LogReplica replica;
     private final LogLeader leader;
+    private final ShareQueues shares;
     private final CallRunner calls;
     private final Cache<Key, Report> reports =
             CacheBuilder.newBuilder().maximumSize(MAX_FAILURES).build();
@@ -58,7 +60,8 @@ public final class WorkerFailures {
         }
     }
 
-    public WorkerFailures(LogReplica replica, LogLeader leader, CallRunner calls) {
+    public WorkerFailures(LogReplica replica, LogLeader leader, ShareQueues shares, CallRunner calls) {
+        this.shares = shares;
         this.replica = replica;
         this.leader = leader;
         this.calls = calls;
@@ -68,6 +71,7 @@ public final class WorkerFailures {
     public void report(CallContext call, String log, String cursor, long offset, int records, String type, String error)
             throws ServiceException {
         boolean _ = calls.run(call, ServiceOperation.LEASE_CURSOR, log, () -> {
+            shares.authorize(call, ServiceOperation.LEASE_CURSOR, cursor);
             leader.requireLeader();
             LogInfo found = replica.find(log).orElse(null);
             CursorState state = replica.cursors(log).get(cursor);
