@@ -124,9 +124,9 @@ public final class ConsumerGroups {
     }
 
     /**
-     * Says that a group was moved back to an offset. A creation or a restore counts as a move to 0.
+     * Says that a group was moved back to an offset. A creation, an undelete or a restore counts as a move to 0.
      *
-     * @param assumed true if no move is known, but none can be ruled out either, as after an undelete or the upgrade to 0.6.0
+     * @param assumed true if no move is known, but none can be ruled out either, as after the upgrade to 0.6.0
      */
     public record Reread(long offset, Instant time, boolean assumed) {
         /** Returns whether the group may have processed the record of a dead letter that was written at a time. */

@@ -85,9 +85,7 @@ final class GroupReplayCommand extends LetterCommand {
                 .map(log -> new LogReplay(walnut, origins, log, target))
                 .toList());
         if (doubtful > 0) {
-            warn(
-                    "letters from before an undelete or the upgrade to 0.6.0, which could not be checked for a later seek: "
-                            + doubtful);
+            warn("letters from before the upgrade to 0.6.0, which could not be checked for a later seek: " + doubtful);
         }
         if (unchecked > 0) {
             warn("letters that could not be compared with their records, which are gone or not readable: " + unchecked);

@@ -593,7 +593,7 @@ class RedeliveryTest {
     }
 
     @Test
-    void anUndeleteNeitherStopsAReplayNorHidesASeek() throws Exception {
+    void aReplayRefusesARecordThatTheGroupHasYetToReadAgain() throws Exception {
         create("undone", LogSettings.KEEP_ALL, "first", "second");
         failAll("undone");
         ports.cli("", "group seek undone 1");
@@ -665,7 +665,9 @@ class RedeliveryTest {
         walnut.delete("former");
         create("former", LogSettings.KEEP_ALL, "same");
         failAll("former");
+        long successor = walnut.describe("former").id();
         walnut.delete("former");
+        ports.cli("", "log purge former --id " + successor);
         ports.cli("", "log undelete former --id " + id);
         assertThat(ports.run("", "group replay former former.dead").err()).contains("may have processed that record");
     }

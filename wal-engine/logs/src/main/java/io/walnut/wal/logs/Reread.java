@@ -7,11 +7,11 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * Says that a group has begun to read from an offset, because it was moved back. A creation or a restore counts as a move to 0. It may since
+ * Says that a group has begun to read from an offset, because it was moved back. A creation, an undelete or a restore counts as a move to 0. It may since
  * have processed the record of any earlier dead letter from that offset on.
  *
  * @param timeMs the stored time of the logs when that happened
- * @param assumed true if no move is known, but none can be ruled out either, as after an undelete or the switch to a version with rereads
+ * @param assumed true if no move is known, but none can be ruled out either, as after the switch to a version with rereads
  */
 public record Reread(long offset, long timeMs, boolean assumed) {
     private static final int MAX_KEPT = 8;

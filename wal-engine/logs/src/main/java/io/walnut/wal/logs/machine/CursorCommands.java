@@ -40,13 +40,8 @@ record CursorCommands(AppliedPosition applied, StateClock clock, LogsById byId) 
         });
         for (LogState log : logs) {
             byId.beforeChange(log);
-            assumeRereads(log);
+            log.cursors().keySet().forEach(cursor -> add(log, cursor, new Reread(0, clock.lastTimestampMs(), true)));
         }
-    }
-
-    /** As {@link #rereadAll}, for cursors that are not known to have been moved back. */
-    void assumeRereads(LogState log) {
-        log.cursors().keySet().forEach(cursor -> add(log, cursor, new Reread(0, clock.lastTimestampMs(), true)));
     }
 
     /** Notes that no earlier dead letter proves that a cursor or queue of this log has failed to process its record. */

@@ -46,21 +46,11 @@ record Undeletes(
                     if (!DeletedLogs.named(deletion, first).name().equals(undelete.name())) {
                         deletes.noteFormerNames(deletion);
                     }
-                    // Another log has had the name since, and its dead letters may name records that were processed
-                    // here.
-                    boolean hadSuccessor = deletedLogs
-                            .recoverableAs(undelete.name())
-                            .anyMatch(other -> other.id() != deletion.id()
-                                    && other.deletedMs()
-                                            >= deletedLogs
-                                                    .find(deletion.id())
-                                                    .orElseThrow()
-                                                    .deletedMs());
                     List<LogState> all = deletedLogs.take(deletion);
                     all.forEach(log -> log.setDeletion(null));
                     Map<Setting, Long> changes = undelete.changes();
                     all.forEach(log -> log.configure(changes));
-                    all.forEach(hadSuccessor ? cursorCommands::rereadAll : cursorCommands::assumeRereads);
+                    all.forEach(cursorCommands::rereadAll); // a letter may name another log that had this name
                     if (deletion.partitions() > 0) {
                         all.getFirst().setTopic(all.getFirst().topic().withSettings(changes));
                     }
