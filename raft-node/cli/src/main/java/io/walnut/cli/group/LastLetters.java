@@ -37,6 +37,10 @@ final class LastLetters {
     private static final String OTHER_LOG = "";
 
     private final Map<HashCode, Place> last = new HashMap<>();
+
+    /** For the records that have an incomplete letter, whose content cannot be compared: the last letter from that one on. */
+    private final Map<Map.Entry<String, Long>, Place> lastByOffset = new HashMap<>();
+
     private final BiPredicate<DeadLetter, StoredRecord> counts;
 
     private record Place(long timeMs, String log, long offset) {
@@ -84,6 +88,9 @@ final class LastLetters {
         }
         if (letter.group().equals(group) && counts.test(letter, stored)) {
             last.merge(record(letter, stored), new Place(log, stored), BinaryOperator.maxBy(BY_TIME));
+            if (!letter.complete() || lastByOffset.containsKey(origin(letter))) {
+                lastByOffset.merge(origin(letter), new Place(log, stored), BinaryOperator.maxBy(BY_TIME));
+            }
         }
         if (last.size() > MAX_RECORDS) {
             throw new BadInputException("cannot compare the letters of more than " + MAX_RECORDS
@@ -93,7 +100,12 @@ final class LastLetters {
 
     boolean hasLater(DeadLetter letter, String log, StoredRecord stored) {
         var own = new Place(log, stored);
-        return BY_TIME.compare(last.getOrDefault(record(letter, stored), own), own) > 0;
+        return BY_TIME.compare(last.getOrDefault(record(letter, stored), own), own) > 0
+                || BY_TIME.compare(lastByOffset.getOrDefault(origin(letter), own), own) > 0;
+    }
+
+    private static Map.Entry<String, Long> origin(DeadLetter letter) {
+        return Map.entry(letter.log(), letter.offset());
     }
 
     /** Includes the content, so that a letter which does not match its record cannot take the place of one that does. */

@@ -671,4 +671,20 @@ class RedeliveryTest {
         ports.cli("", "log undelete former --id " + id);
         assertThat(ports.run("", "group replay former former.dead").err()).contains("may have processed that record");
     }
+
+    @Test
+    void anIncompleteLetterGivesWayToALaterCompleteOne() throws Exception {
+        create("forms", LogSettings.KEEP_ALL, "x".repeat(3_000));
+        ports.cli("", "log create forms.dead --max-record-bytes 1000");
+        failAll("forms");
+        ports.cli("", "log alter forms.dead --max-record-bytes 100000");
+        ports.cli("", "group seek forms 0");
+        try (Worker _ = worker("forms").deadLetters("forms.dead", 1).startForEach((_, _) -> {
+            throw new IOException("a bug");
+        })) {
+            await(() -> walnut.describe("forms.dead").endOffset() == 2);
+        }
+        assertThat(ports.cli("group replay forms forms.dead").path("replayed").asInt())
+                .isOne();
+    }
 }
