@@ -21,12 +21,14 @@ import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.FirstAppend;
+import io.walnut.wal.logs.command.KeyHash;
 import io.walnut.wal.logs.machine.LogExport;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
 import java.util.EnumMap;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -37,6 +39,8 @@ import java.util.stream.IntStream;
 
 /** Copies a log, or all partitions of a topic, from a backup into a running cluster, with all that they had. See ADR 51. For one thread. */
 final class WholeRestore {
+    private static final int MAX_REMEMBERED_KEYS = 1_000_000;
+
     /** How many bytes of an archived log stay on local disk during the restore, unless the log's own settings give a limit. */
     private static final long LOCAL_BYTES = 64 << 20;
 
@@ -261,9 +265,18 @@ final class WholeRestore {
         long toMs = sources.stream().mapToLong(LogInfo::lastAppendMs).max().orElseThrow();
         var export = new LogExport(state);
         var request = ImportKeysRequest.newBuilder().setTarget(target);
+        // The backup also has the copies of earlier restores. Sending them again would double the keys with each
+        // restore.
+        Map<KeyHash, FirstAppend> sent = new HashMap<>();
         Consumer<FirstAppend> copy = stored -> {
             FirstAppend key = export.visible(stored);
-            if (key.timestampMs() >= fromMs && key.timestampMs() <= toMs && key.expiresMs() > nowMs) {
+            if (key.timestampMs() >= fromMs
+                    && key.timestampMs() <= toMs
+                    && key.expiresMs() > nowMs
+                    && !key.equals(sent.get(key.id()))) {
+                if (sent.size() < MAX_REMEMBERED_KEYS || sent.containsKey(key.id())) {
+                    sent.put(key.id(), key);
+                }
                 request.addKeysBuilder()
                         .setIdHigh(key.id().high())
                         .setIdLow(key.id().low())

@@ -188,10 +188,17 @@ final class IdempotencyKeys {
         add(new FirstAppend(id, contentHash, firstOffset, nowMs, expiresMs));
         for (long stored = storedEnd(); recent.size() > maxInHeap && firstNumber < stored; firstNumber++) {
             FirstAppend oldest = recent.removeFirst();
-            byId.remove(oldest.id(), oldest);
+            forget(oldest);
         }
         if (logId == 0 && recent.size() >= minToStore) {
             logId = catalog.createInternalLog(LogName.IDEMPOTENCY_KEYS);
+        }
+    }
+
+    @SuppressWarnings("ReferenceEquality") // a restore can import an equal one, which stays
+    private void forget(FirstAppend first) {
+        if (byId.get(first.id()) == first) {
+            byId.remove(first.id());
         }
     }
 
