@@ -3,6 +3,7 @@ package io.walnut.node.service.raft;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.command.QueueRequest;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
@@ -90,6 +91,10 @@ public final class FreeSpaceGuard {
                     Command.Import _,
                     Command.ImportState _,
                     Command.ImportKeys _ -> false;
+            case Command.ConfigureTopicQueue queue when queue.startOffsets().isEmpty() -> true;
+            case Command.MoveTopicCursor move when move.offsets().isEmpty() -> true;
+            case Command.UseQueues use
+            when use.requests().stream().allMatch(QueueRequest.Configure.class::isInstance) -> true;
             case Command.Lease lease when lease.durationMs() == 0 -> true;
             case Command.OpenProducer producer when producer.remove() -> true;
             default -> takeFromReserve(command.encode().remaining());

@@ -194,7 +194,7 @@ class RaftLeaderTest {
 
     @Test
     void consumersContinueWhileTheDisksAreFullButLeaveSpaceForTrims() throws Exception {
-        leader.submit(new Command.Upgrade(StateVersion.SETTINGS)).join();
+        leader.submit(new Command.Upgrade(StateVersion.latest())).join();
         long id = threeRecords().id();
         Command lease = new Command.Lease(1, id, "leased", "worker", 60_000, Command.NO_EPOCH);
         EncodedBatch batch = Batches.of("d");
@@ -220,6 +220,8 @@ class RaftLeaderTest {
 
         leader.apply(new Command.Lease(1, id, "leased", "worker", 0, epoch)).join();
         leader.apply(new Command.OpenProducer(id, 7, 0, true)).join();
+        leader.useQueue(new QueueRequest.Configure(id, "q", QueueSettings.DEFAULT.withPaused(true), 0))
+                .join();
         leader.apply(move(id, Command.NO_CURSOR)).join();
         assertThat(replica.cursors("log")).doesNotContainKey("reader");
         assertThat(leader.change(new Command.Trim("log", id, 3)).join().startOffset())
