@@ -143,6 +143,13 @@ public final class UpgradeCommand implements Runnable {
                 fields.put("obstacle", status.getObstacle().isEmpty() ? null : status.getObstacle());
                 addFields(walnut.admin(), status, fields);
                 client.output().print(terminal, fields);
+                if (status.getLatestVersion() < StateVersion.latest()) {
+                    terminal.err()
+                            .println(
+                                    "walnut: the leader runs an older release than this command, and knows no version of the state after "
+                                            + status.getLatestVersion()
+                                            + "; an upgrade to this release is not finalized");
+                }
                 return ExitCode.OK;
             }
         }
