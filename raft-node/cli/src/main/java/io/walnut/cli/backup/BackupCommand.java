@@ -15,6 +15,7 @@ import io.walnut.protocol.admin.v1.MarkBackupRequest;
 import io.walnut.protocol.admin.v1.RecoveryServiceGrpc;
 import io.walnut.text.Printable;
 import io.walnut.wal.WalCorruptException;
+import io.walnut.wal.WalException;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackIds;
@@ -175,7 +176,7 @@ public final class BackupCommand implements Runnable {
                         .map(SnapshotSources.Source::address)
                         .toList();
                 boolean marks = !allowStale && mark(walnut, run.mark(keepEntries));
-                Backup backup = sources.withSnapshot(walnut, client.endpoints, run.lastNode(), allowStale, snapshot -> {
+                Backup backup = fromBestNode(walnut, run, nodes.size() > 1, snapshot -> {
                     if (snapshot.nodeEncryptsArchive() && options.keyFile == null) {
                         spec.commandLine()
                                 .getErr()
@@ -217,6 +218,25 @@ public final class BackupCommand implements Runnable {
                                         + ". Run 'walnut cluster scrub', and see docs/operate/backup.md, \"Incomplete backups\"");
                 return ExitCode.DAMAGED;
             }
+        }
+
+        /** Prefers a node that has all entries since the last backup. One that has got a new disk or a snapshot meanwhile does not. */
+        private Backup fromBestNode(Walnut walnut, BackupRun run, boolean hasChoice, SnapshotSources.Work<Backup> store)
+                throws IOException, InterruptedException {
+            run.needsAllPoints(hasChoice);
+            try {
+                return sources.withSnapshot(walnut, client.endpoints, run.lastNode(), allowStale, store);
+            } catch (WalnutException | WalException | BackupEntries.MissingEntryException e) {
+                if (!run.hasRefusedGap() || Thread.currentThread().isInterrupted()) {
+                    throw e;
+                }
+            }
+            spec.commandLine()
+                    .getErr()
+                    .println(
+                            "walnut: warning: no node has all entries since the last backup, so some points between the two cannot be restored");
+            run.needsAllPoints(false);
+            return sources.withSnapshot(walnut, client.endpoints, run.lastNode(), allowStale, store);
         }
 
         /** Sends a backup mark to the cluster, and returns whether it was accepted. A backup without a mark is still complete. */

@@ -13,6 +13,7 @@ import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.protocol.admin.v1.MarkBackupRequest;
 import io.walnut.wal.LsnRange;
 import io.walnut.wal.WalCorruptException;
+import io.walnut.wal.logs.BackupMark;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.archive.Pack;
 import io.walnut.wal.logs.archive.PackId;
@@ -63,6 +64,8 @@ final class BackupRun implements AutoCloseable {
     private final AtomicLong copiedBytes = new AtomicLong();
     private @Nullable Backup last;
     private long lastIndex = -1;
+    private boolean needsAllPoints;
+    private boolean refusedGap;
 
     /** @param full whether to copy and store everything again, which replaces damaged blocks */
     BackupRun(Archive archive, boolean full) throws IOException {
@@ -199,6 +202,7 @@ final class BackupRun implements AutoCloseable {
                         followsDamaged
                                 ? points.newLine(backup)
                                 : points.of(backup, SnapshotImage.backupMarks(imageFile)));
+                requireKeptEntries(backup, snapshot, SnapshotImage.backupMarks(imageFile));
             }
             lock.keep();
             archive.location().put(Archive.BACKUPS + "/" + backup.id(), backup.encode());
@@ -210,6 +214,31 @@ final class BackupRun implements AutoCloseable {
             throw new IOException(e.getMessage() + "; run the command again with --full", e);
         } finally {
             DurableFiles.deleteTree(scratch);
+        }
+    }
+
+    /** Sets whether {@link #store} refuses a snapshot that lacks entries which the members were asked to keep. Another node may have them. */
+    void needsAllPoints(boolean needed) {
+        needsAllPoints = needed;
+    }
+
+    boolean hasRefusedGap() {
+        return refusedGap;
+    }
+
+    private void requireKeptEntries(Backup backup, BackupSource snapshot, List<BackupMark> marks) throws IOException {
+        Backup earlier = last;
+        Backup.Replay replay = backup.replay();
+        if (needsAllPoints
+                && earlier != null
+                && replay != null
+                && replay.toIndex() < snapshot.index()
+                && marks.stream()
+                        .anyMatch(mark -> mark.fingerprint() == earlier.fingerprint()
+                                && mark.keepUntilMs() > snapshot.time().toEpochMilli())) {
+            refusedGap = true;
+            throw new BackupEntries.MissingEntryException(
+                    "it lacks entry " + (replay.toIndex() + 1) + ", which the points since the last backup need");
         }
     }
 

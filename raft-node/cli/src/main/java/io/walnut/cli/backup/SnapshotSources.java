@@ -31,7 +31,7 @@ public final class SnapshotSources {
     @Spec(Spec.Target.MIXEE)
     CommandSpec spec;
 
-    /** Work that fails with a {@link WalnutException} or a {@link WalException} if another node may do. */
+    /** Work that fails with a {@link WalnutException}, a {@link WalException} or a missing entry if another node may do. */
     @FunctionalInterface
     public interface Work<T> {
         T with(RemoteSnapshot snapshot) throws IOException, InterruptedException;
@@ -72,7 +72,7 @@ public final class SnapshotSources {
             Source source = sources.next();
             try (RemoteSnapshot snapshot = new RemoteSnapshot(walnut.admin(), source.address, allowStale)) {
                 return work.with(snapshot);
-            } catch (WalnutException | WalException e) {
+            } catch (WalnutException | WalException | BackupEntries.MissingEntryException e) {
                 if (Thread.currentThread().isInterrupted() || (!sources.hasNext() && damage == null)) {
                     throw e;
                 }
