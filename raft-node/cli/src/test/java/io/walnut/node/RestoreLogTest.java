@@ -33,6 +33,7 @@ import io.walnut.node.batch.RecordPage;
 import io.walnut.node.grpc.admin.RemoteImport;
 import io.walnut.protocol.v1.RecordBatch;
 import io.walnut.wal.logs.gaps.OffsetRanges;
+import io.walnut.wal.logs.machine.LogExport;
 import java.io.IOException;
 import java.io.StringWriter;
 import java.nio.ByteBuffer;
@@ -45,6 +46,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.IntSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -207,6 +209,32 @@ class RestoreLogTest {
         assertThat(walnut.list("target/")).hasSize(3);
         restore(0, "source/0", "target/1");
         assertThat(content(walnut, "target/1")).isEqualTo(content(walnut, "source/0"));
+    }
+
+    @Test
+    void aRestoreDoesNotCopyTheIdempotencyKeysOfEarlierRestoresAgain() throws Exception {
+        walnut.createLog("repeated");
+        Instant first = walnut.append("repeated", AppendCondition.idempotencyKey("1"), keyed("value"))
+                .timestamp();
+        walnut.createLog("unrelated");
+        await(() -> walnut.append("unrelated", AppendCondition.idempotencyKey("" + System.nanoTime()), keyed("value"))
+                .timestamp()
+                .isAfter(first));
+        IntSupplier keys = () -> new LogExport(
+                        cluster.node(cluster.leader()).member().logs().pages().state())
+                .recentKeys()
+                .size();
+        for (int round = 0; round < 3; round++) {
+            int before = keys.getAsInt();
+            backUp();
+            restore(0, "repeated", "repeated-" + round);
+            assertThat(keys.getAsInt()).isEqualTo(before + 1);
+        }
+        backUp();
+        restore(0, "repeated-2", "repeated-twice");
+        assertThat(walnut.append("repeated-twice", AppendCondition.idempotencyKey("1"), keyed("value"))
+                        .duplicate())
+                .isTrue();
     }
 
     @Test

@@ -21,14 +21,12 @@ import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.FirstAppend;
-import io.walnut.wal.logs.command.KeyHash;
 import io.walnut.wal.logs.machine.LogExport;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
 import java.util.EnumMap;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -39,8 +37,6 @@ import java.util.stream.IntStream;
 
 /** Copies a log, or all partitions of a topic, from a backup into a running cluster, with all that they had. See ADR 51. For one thread. */
 final class WholeRestore {
-    private static final int MAX_REMEMBERED_KEYS = 1_000_000;
-
     /** How many bytes of an archived log stay on local disk during the restore, unless the log's own settings give a limit. */
     private static final long LOCAL_BYTES = 64 << 20;
 
@@ -265,18 +261,18 @@ final class WholeRestore {
         long toMs = sources.stream().mapToLong(LogInfo::lastAppendMs).max().orElseThrow();
         var export = new LogExport(state);
         var request = ImportKeysRequest.newBuilder().setTarget(target);
-        // The backup also has the copies of earlier restores. Sending them again would double the keys with each
-        // restore.
-        Map<KeyHash, FirstAppend> sent = new HashMap<>();
+        // Appends store their keys in the order of time, so an older key is the copy that an earlier restore has made.
+        // Only a log that
+        // was itself restored needs those. Copying them for all would double the keys with each restore.
+        boolean needsCopies = sources.stream().anyMatch(log -> state.keys().hasRestoredKeys(log.id()));
+        long[] latestMs = {0};
         Consumer<FirstAppend> copy = stored -> {
+            if (stored.timestampMs() < latestMs[0] && !needsCopies) {
+                return;
+            }
+            latestMs[0] = Math.max(latestMs[0], stored.timestampMs());
             FirstAppend key = export.visible(stored);
-            if (key.timestampMs() >= fromMs
-                    && key.timestampMs() <= toMs
-                    && key.expiresMs() > nowMs
-                    && !key.equals(sent.get(key.id()))) {
-                if (sent.size() < MAX_REMEMBERED_KEYS || sent.containsKey(key.id())) {
-                    sent.put(key.id(), key);
-                }
+            if (key.timestampMs() >= fromMs && key.timestampMs() <= toMs && key.expiresMs() > nowMs) {
                 request.addKeysBuilder()
                         .setIdHigh(key.id().high())
                         .setIdLow(key.id().low())

@@ -104,4 +104,10 @@ public final class Keys {
         }
         return id;
     }
+
+    /** Returns whether a log has taken over the idempotency keys of another. True for an unknown log. */
+    public boolean hasRestoredKeys(long logId) {
+        LogState log = byId.get(logId);
+        return log == null || !log.keyScopes().isEmpty();
+    }
 }
