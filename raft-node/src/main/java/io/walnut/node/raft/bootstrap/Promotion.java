@@ -4,6 +4,7 @@ import io.walnut.node.files.DurableFiles;
 import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.members.HistoryId;
 import io.walnut.node.raft.members.SkippedEntries;
+import io.walnut.node.raft.members.UpgradeSchedule;
 import io.walnut.node.raft.repair.OfflineRepair;
 import io.walnut.node.raft.snapshot.SnapshotImage;
 import io.walnut.node.raft.snapshot.SnapshotStore;
@@ -87,7 +88,7 @@ public final class Promotion {
             SkippedEntries skipped = LatestConfiguration.in(snapshots, wal, wal.endLsn() - 1)
                     .map(SkippedEntries::in)
                     .orElse(SkippedEntries.NONE);
-            appendMembers(wal, to, "", skipped);
+            appendMembers(wal, to, "", skipped, 0);
         }
     }
 
@@ -96,10 +97,13 @@ public final class Promotion {
      *
      * @param history its history id, or empty to let its first leader choose one
      * @param skipped the entries of this log that still have their skipped commands, which the new cluster's backups must not replay
+     * @param postponedUntilMs until when an operator has postponed the switch to a newer version of the state, or 0
      */
-    static void appendMembers(Wal wal, RaftOptions to, String history, SkippedEntries skipped) throws IOException {
+    static void appendMembers(Wal wal, RaftOptions to, String history, SkippedEntries skipped, long postponedUntilMs)
+            throws IOException {
         String attributes =
-                (history.isEmpty() ? "" : HistoryId.attributes(history, wal.endLsn()) + ";") + skipped.attribute();
+                (history.isEmpty() ? "" : HistoryId.attributes(history, wal.endLsn()) + ";") + skipped.attribute() + ";"
+                        + UpgradeSchedule.NONE.postponedUntil(postponedUntilMs).attribute();
         RaftConfigurationProto.Builder members = RaftConfigurationProto.newBuilder();
         RaftGroup.valueOf(
                         RaftGroupId.valueOf(to.groupId()),

@@ -47,6 +47,7 @@ public final class RestoredMember implements AutoCloseable {
     private final Wal wal;
     private final LogsState replicated;
     private String history = "";
+    private long postponedUntilMs;
 
     /** Those in the loaded snapshot. Later ones are {@linkplain #add added} without their commands. */
     private SkippedEntries skipped = SkippedEntries.NONE;
@@ -64,6 +65,11 @@ public final class RestoredMember implements AutoCloseable {
         image.requireCoveredIn(snapshot);
         skipped = SkippedEntries.in(image.configuration());
         wal.adoptVerified(image.segments().stream().map(snapshot::resolve).toList(), image.index() + 1);
+    }
+
+    /** Keeps the new cluster from switching to a newer version of the state before a time. */
+    void postponeUpgrade(long untilMs) {
+        postponedUntilMs = untilMs;
     }
 
     /** Returns the last entry so far, or -1. */
@@ -124,7 +130,7 @@ public final class RestoredMember implements AutoCloseable {
             append(new Command.ForgetDeletedLogs());
         }
         forgetTransactionalIds();
-        Promotion.appendMembers(wal, member, history, skipped);
+        Promotion.appendMembers(wal, member, history, skipped, postponedUntilMs);
         long term = EntryTag.term(wal.tag(index()));
         SnapshotStore snapshots = new SnapshotStore(group);
         snapshots.open();

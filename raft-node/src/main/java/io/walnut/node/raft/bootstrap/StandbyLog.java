@@ -6,6 +6,7 @@ import io.walnut.node.raft.RaftOptions;
 import io.walnut.node.raft.members.Member;
 import io.walnut.node.raft.members.SkippedEntries;
 import io.walnut.node.raft.members.StoredMembers;
+import io.walnut.node.raft.members.UpgradeSchedule;
 import io.walnut.node.raft.repair.OfflineRepair;
 import io.walnut.node.raft.snapshot.SnapshotStore;
 import io.walnut.node.raft.state.ApplyFailedException;
@@ -114,6 +115,10 @@ final class StandbyLog implements AutoCloseable {
         if (!lostFiles.isEmpty() && !allowDamage) {
             throw noCopy("the index file " + lostFiles.getFirst());
         }
+        member.postponeUpgrade(configuration()
+                .map(UpgradeSchedule::in)
+                .orElse(UpgradeSchedule.NONE)
+                .notBeforeMs());
         Optional<PackId> confirmed = ConfirmedPack.read(group);
         SkippedEntries skipped = skipped();
         for (long last = lastIndex(); member.index() < last; ) {

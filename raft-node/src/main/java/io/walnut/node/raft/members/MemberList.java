@@ -93,7 +93,7 @@ record MemberList(
                                 "history=" + history,
                                 "since=" + since,
                                 "solitary=" + solitary,
-                                "upgrade=" + upgrade.encode(),
+                                upgrade.attribute(),
                                 skipped.attribute(),
                                 "state=" + member.state().text(),
                                 "replaces=" + member.replaces(),

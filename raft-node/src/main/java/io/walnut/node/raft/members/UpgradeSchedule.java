@@ -2,6 +2,8 @@ package io.walnut.node.raft.members;
 
 import java.time.Duration;
 import java.util.OptionalLong;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.server.raftlog.LogProtoUtils;
 
 /**
  * When the cluster switches to a newer version of the state. This is stored in the configuration entry, because the older state has no
@@ -48,6 +50,19 @@ public record UpgradeSchedule(int version, long sinceMs, long term, long notBefo
     /** Returns the time of the switch. Empty until all members support a newer version. */
     public OptionalLong dueMs(Duration delay) {
         return version == 0 ? OptionalLong.empty() : OptionalLong.of(Math.max(sinceMs + delay.toMillis(), notBeforeMs));
+    }
+
+    /** Returns the schedule in a configuration entry. */
+    public static UpgradeSchedule in(LogEntryProto configuration) {
+        return configuration.hasConfigurationEntry()
+                ? MemberList.of(LogProtoUtils.toRaftConfiguration(configuration))
+                        .upgrade()
+                : NONE;
+    }
+
+    /** Returns this schedule as an attribute of a member in a configuration entry. */
+    public String attribute() {
+        return "upgrade=" + encode();
     }
 
     String encode() {
