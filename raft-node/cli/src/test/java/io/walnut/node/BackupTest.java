@@ -440,12 +440,51 @@ class BackupTest {
             assertThat(run(1, "backup", "create", backups, "--endpoints", other.endpoints()))
                     .contains("another cluster with the id test");
             assertThat(filesBelow(backups)).isEqualTo(before);
+            assertThat(other.node(1)
+                            .member()
+                            .logs()
+                            .pages()
+                            .state()
+                            .backups()
+                            .keptFrom(System.currentTimeMillis() + 60_000))
+                    .as("the first entry that is kept for a backup")
+                    .isEqualTo(Long.MAX_VALUE);
             String id = json("backup", "create", own, "--endpoints", other.endpoints())
                     .get("id")
                     .asText();
             Files.copy(own.resolve("backups", id), backups.resolve("backups", id));
         }
         assertThat(refusedRestore(1, "--to-index=" + (old + 1))).contains("come from different clusters");
+    }
+
+    @Test
+    void aMemberWithANewDiskDoesNotCostThePointsSinceTheLastBackup() throws Exception {
+        try (Members three = new Members(3).with("wal.segment-size", "16MiB");
+                Walnut client = Walnut.connect(three.endpoint(1) + "," + three.endpoint(2))) {
+            three.startAll(directory.resolve("three"));
+            String at = "--endpoints=" + three.endpoint(1) + "," + three.endpoint(2);
+            client.createLog("large");
+            Runnable fillAndTrim = () -> {
+                IntStream.range(0, 40).forEach(_ -> client.append("large", Record.of(new byte[900_000])));
+                client.trim("large", client.describe("large").endOffset());
+                for (int i = 0; i < 3; i++) {
+                    client.append("large", record("small"));
+                    run(0, "cluster", "snapshot", at);
+                }
+                run(0, "cluster", "clean", at);
+            };
+            fillAndTrim.run();
+            run(0, "backup", "create", backups, at, "--node=n3");
+            long point = client.status().commitIndex() + 10;
+            fillAndTrim.run();
+            three.stop(3);
+            three.start(3, three.config(3, directory.resolve("new"), Map.of("cluster.join", "always")));
+            three.awaitReady();
+
+            assertThat(json("backup", "create", backups, at).get("node").asText())
+                    .isNotEqualTo("n3");
+            run(0, "backup", "restore-log", backups, "large", "--as=back", "--to-index=" + point, at);
+        }
     }
 
     @Test

@@ -176,15 +176,23 @@ public final class BackupCommand implements Runnable {
                         .map(SnapshotSources.Source::address)
                         .toList();
                 boolean marks = !allowStale && mark(walnut, run.mark(keepEntries));
-                Backup backup = fromBestNode(walnut, run, nodes.size() > 1, snapshot -> {
-                    if (snapshot.nodeEncryptsArchive() && options.keyFile == null) {
-                        spec.commandLine()
-                                .getErr()
-                                .println(
-                                        "walnut: warning: the cluster encrypts its archive, but this backup is plaintext; to encrypt it, use --key-file and a new location");
+                Backup backup;
+                try {
+                    backup = fromBestNode(walnut, run, nodes.size() > 1, snapshot -> {
+                        if (snapshot.nodeEncryptsArchive() && options.keyFile == null) {
+                            spec.commandLine()
+                                    .getErr()
+                                    .println(
+                                            "walnut: warning: the cluster encrypts its archive, but this backup is plaintext; to encrypt it, use --key-file and a new location");
+                        }
+                        return run.store(snapshot, nodes);
+                    });
+                } catch (IOException e) {
+                    if (marks && run.isForeign()) { // no backup to this location will follow
+                        boolean _ = mark(walnut, run.mark(Duration.ZERO));
                     }
-                    return run.store(snapshot, nodes);
-                });
+                    throw e;
+                }
                 if (marks) {
                     boolean _ = mark(walnut, run.mark(keepEntries, backup));
                 }

@@ -66,6 +66,7 @@ final class BackupRun implements AutoCloseable {
     private long lastIndex = -1;
     private boolean needsAllPoints;
     private boolean refusedGap;
+    private boolean foreign;
 
     /** @param full whether to copy and store everything again, which replaces damaged blocks */
     BackupRun(Archive archive, boolean full) throws IOException {
@@ -222,6 +223,11 @@ final class BackupRun implements AutoCloseable {
         needsAllPoints = needed;
     }
 
+    /** Returns whether {@link #store} has failed because the location belongs to another cluster. */
+    boolean isForeign() {
+        return foreign;
+    }
+
     boolean hasRefusedGap() {
         return refusedGap;
     }
@@ -277,6 +283,7 @@ final class BackupRun implements AutoCloseable {
     }
 
     private void requireSameHistory(BackupSource snapshot, String history) throws IOException {
+        foreign = last != null && !(last.cluster().equals(snapshot.cluster()) && last.precedes(history));
         if (last != null && !last.cluster().equals(snapshot.cluster())) {
             throw new IOException(archive.location() + " has backups of cluster " + last.cluster() + ", not of "
                     + snapshot.cluster() + "; give each cluster a location of its own");
