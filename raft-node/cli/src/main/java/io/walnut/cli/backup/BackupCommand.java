@@ -202,6 +202,13 @@ public final class BackupCommand implements Runnable {
                             .println(
                                     "walnut: warning: this backup is not known to continue the one before, as when a cluster has been put back to older volumes; points between the two cannot be restored");
                 }
+                if (run.lacksKeptEntries()) {
+                    spec.commandLine()
+                            .getErr()
+                            .println(
+                                    "walnut: warning: node " + backup.node()
+                                            + " no longer has all entries since the last backup, so some points between the two cannot be restored");
+                }
                 if (lockFor != null) {
                     run.lock(
                             backup,
@@ -239,11 +246,6 @@ public final class BackupCommand implements Runnable {
                     throw e;
                 }
             }
-            spec.commandLine()
-                    .getErr()
-                    .println(
-                            "walnut: warning: no node has all entries since the last backup, so some points between the two cannot be restored");
-            run.needsAllPoints(false);
             return sources.withSnapshot(walnut, client.endpoints, run.lastNode(), allowStale, store);
         }
 

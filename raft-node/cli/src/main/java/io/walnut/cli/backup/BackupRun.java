@@ -66,6 +66,7 @@ final class BackupRun implements AutoCloseable {
     private long lastIndex = -1;
     private boolean needsAllPoints;
     private boolean refusedGap;
+    private boolean lacksKeptEntries;
     private boolean foreign;
 
     /** @param full whether to copy and store everything again, which replaces damaged blocks */
@@ -218,7 +219,7 @@ final class BackupRun implements AutoCloseable {
         }
     }
 
-    /** Sets whether {@link #store} refuses a snapshot that lacks entries which the members were asked to keep. Another node may have them. */
+    /** Sets whether {@link #store} refuses the first snapshot that lacks entries which the members were asked to keep. Another node may have them. */
     void needsAllPoints(boolean needed) {
         needsAllPoints = needed;
     }
@@ -228,6 +229,11 @@ final class BackupRun implements AutoCloseable {
         return foreign;
     }
 
+    /** Returns whether the stored backup lacks entries that the members were asked to keep for it. */
+    boolean lacksKeptEntries() {
+        return lacksKeptEntries;
+    }
+
     boolean hasRefusedGap() {
         return refusedGap;
     }
@@ -235,16 +241,22 @@ final class BackupRun implements AutoCloseable {
     private void requireKeptEntries(Backup backup, BackupSource snapshot, List<BackupMark> marks) throws IOException {
         Backup earlier = last;
         Backup.Replay replay = backup.replay();
-        if (needsAllPoints
-                && earlier != null
+        lacksKeptEntries = earlier != null
                 && replay != null
                 && replay.toIndex() < snapshot.index()
                 && marks.stream()
                         .anyMatch(mark -> mark.fingerprint() == earlier.fingerprint()
-                                && mark.keepUntilMs() > snapshot.time().toEpochMilli())) {
+                                && mark.keepUntilMs() > snapshot.time().toEpochMilli());
+        // A node that still has files of the last backup has given the entries up for space or for an erasure, as the
+        // others will have.
+        if (lacksKeptEntries
+                && needsAllPoints
+                && backup.segments().stream()
+                        .noneMatch(segment -> byStamp.containsKey(segment.file().stamp()))) {
             refusedGap = true;
+            needsAllPoints = false; // each node costs a whole copy
             throw new BackupEntries.MissingEntryException(
-                    "it lacks entry " + (replay.toIndex() + 1) + ", which the points since the last backup need");
+                    "it lacks entries that the points since the last backup need");
         }
     }
 
