@@ -47,7 +47,7 @@ public final class CopiedLetters {
             return walnut.groups().describe(group).summary().deadLetterLogs().stream()
                     .anyMatch(log -> log.equals(target)
                             || Partitions.orLog(walnut, log).contains(target)
-                            || log.startsWith(target + "/"));
+                            || Partitions.orLog(walnut, target).contains(log));
         } catch (WalnutException.LogNotFound | WalnutException.InvalidRequest e) {
             return false;
         }

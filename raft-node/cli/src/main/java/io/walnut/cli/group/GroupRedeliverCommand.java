@@ -87,7 +87,7 @@ final class GroupRedeliverCommand extends LetterCommand {
                         "gone");
             }
             if (origins.mayHaveProcessed(letter, stored)) {
-                if (isSuperseded(letter, stored)) {
+                if (isSuperseded(letter, stored, true)) {
                     return;
                 }
                 requireEvenIfProcessed();
@@ -114,10 +114,11 @@ final class GroupRedeliverCommand extends LetterCommand {
                             reason, "they have yet to read that record again, so its letter is not needed", "unread")
                     : new BadLetterException(
                             reason,
-                            "stop them, let them read again from there with 'walnut group seek " + ShellWord.of(group)
+                            "stop them, pass over the letters, and then let them read again from there with 'walnut group seek "
+                                    + ShellWord.of(group)
                                     + " "
                                     + letter.offset() + " --log " + letter.log()
-                                    + "', and pass over the letters before you start them",
+                                    + "'",
                             "compacted:" + letter.log());
         }
 

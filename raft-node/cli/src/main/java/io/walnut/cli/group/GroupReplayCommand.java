@@ -138,12 +138,16 @@ final class GroupReplayCommand extends LetterCommand {
             requireValidDueTime(original.record);
             requireNoCopiedLetter(original);
             if (origins.mayHaveProcessed(letter, stored)) {
-                if (origins.isFromCurrentLog(letter, stored) && hasLaterLetter(letter, stored)) {
+                if (origins.isFromCurrentLog(letter, stored)
+                        && hasLaterLetter(letter, stored, !original.holder.equals(name))) {
                     return;
                 }
                 // Earlier releases replayed all letters, so only a move that is known stops this one.
                 if (origins.wasMovedBack(letter, stored)) {
-                    if (target == null && original.holder.equals(letter.log())) {
+                    if (target == null
+                            ? original.holder.equals(letter.log())
+                            : target.logs().stream().anyMatch(origins::isReadByGroup)
+                                    && origins.hasRecord(letter, stored)) {
                         requirePassed(letter.log(), letter);
                     }
                     requireEvenIfProcessed();
@@ -171,9 +175,9 @@ final class GroupReplayCommand extends LetterCommand {
         }
 
         /** Earlier releases replayed any number of letters, so too many to compare are no reason to refuse. */
-        private boolean hasLaterLetter(DeadLetter letter, StoredRecord stored) {
+        private boolean hasLaterLetter(DeadLetter letter, StoredRecord stored, boolean recordExists) {
             try {
-                return comparesLetters && isSuperseded(letter, stored);
+                return comparesLetters && isSuperseded(letter, stored, recordExists);
             } catch (BadInputException e) {
                 warn("there are too many letters to compare, so a record that has failed twice is appended twice");
                 comparesLetters = false;

@@ -98,10 +98,12 @@ final class LastLetters {
         }
     }
 
-    boolean hasLater(DeadLetter letter, String log, StoredRecord stored) {
+    /** @param recordExists whether the record is still in its log. Otherwise an incomplete letter cannot replace a complete one */
+    boolean hasLater(DeadLetter letter, String log, StoredRecord stored, boolean recordExists) {
         var own = new Place(log, stored);
         return BY_TIME.compare(last.getOrDefault(record(letter, stored), own), own) > 0
-                || BY_TIME.compare(lastByOffset.getOrDefault(origin(letter), own), own) > 0;
+                || ((recordExists || !letter.complete())
+                        && BY_TIME.compare(lastByOffset.getOrDefault(origin(letter), own), own) > 0);
     }
 
     private static Map.Entry<String, Long> origin(DeadLetter letter) {

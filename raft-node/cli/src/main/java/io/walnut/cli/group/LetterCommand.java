@@ -38,7 +38,7 @@ abstract class LetterCommand extends ClientCommand {
     static final int STEP_RECORDS = 100;
 
     static final String SKIP_ADVICE =
-            "add --skip to pass over, for good, all letters that are invalid, too large, not allowed by --log, or from a log that is gone; --skip --dry-run lists them";
+            "add --skip to pass over, for good, all letters that are invalid, too large, not allowed by --log, or from a log that is gone; --skip --dry-run lists them, except for those that are too large";
 
     private static final int MAX_REASON_LENGTH = 1_000;
 
@@ -186,11 +186,12 @@ abstract class LetterCommand extends ClientCommand {
         abstract void flush(long next) throws IOException;
 
         /** Returns whether a later letter stands for the same record, so that this one is to be left out. */
-        final boolean isSuperseded(DeadLetter letter, StoredRecord stored) throws BadInputException {
+        final boolean isSuperseded(DeadLetter letter, StoredRecord stored, boolean recordExists)
+                throws BadInputException {
             if (lastLetters == null) {
                 lastLetters = new LastLetters(walnut, group, letterLogs, this::replacesEarlierLetters);
             }
-            boolean hasLater = lastLetters.hasLater(letter, name, stored);
+            boolean hasLater = lastLetters.hasLater(letter, name, stored, recordExists);
             superseded += hasLater ? 1 : 0;
             return hasLater;
         }
@@ -200,7 +201,7 @@ abstract class LetterCommand extends ClientCommand {
             if (!evenIfProcessed) {
                 throw new BadLetterException(
                         "the group may have processed that record since, because it has been moved back, created anew, undeleted or restored, or the cluster upgraded",
-                        "if it has not, add --even-if-processed. That decides for all such letters, unless --before-time limits them",
+                        "if it has not, and will not get it anyway, add --even-if-processed. That decides for all such letters, unless --before-time limits them",
                         "processed");
             }
         }

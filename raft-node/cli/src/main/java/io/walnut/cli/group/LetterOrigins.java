@@ -43,6 +43,7 @@ final class LetterOrigins {
     private final Map<String, LogDetails> confirmed = new HashMap<>();
     private final Set<String> queues = new HashSet<>();
     private final Map<String, Instant> created = new HashMap<>();
+    private final Map<String, Boolean> untouched = new HashMap<>();
     private final Map<String, Long> restoredEnds = new HashMap<>();
     private @Nullable Map<String, ConsumerGroups.Position> positions;
 
@@ -182,15 +183,21 @@ final class LetterOrigins {
                                 < restoredEnds.computeIfAbsent(
                                         letter.log(),
                                         name -> RawDetails.of(walnut, name).getRestoredEndOffset())
-                        || mayHaveRecord(letter.log(), letter, stored));
+                        || hasRecord(letter.log(), letter, stored).orElse(true));
     }
 
     /** The same for another log, which may be that of the letter under a new name. */
     boolean wasMovedBackIn(String log, DeadLetter letter, StoredRecord stored) {
-        return rereads(log, letter, stored).anyMatch(reread -> !reread.assumed()) && mayHaveRecord(log, letter, stored);
+        return rereads(log, letter, stored).anyMatch(reread -> !reread.assumed())
+                && hasRecord(log, letter, stored).orElse(false);
     }
 
-    private boolean mayHaveRecord(String log, DeadLetter letter, StoredRecord stored) {
+    boolean hasRecord(DeadLetter letter, StoredRecord stored) {
+        return hasRecord(letter.log(), letter, stored).orElse(false);
+    }
+
+    /** Empty if the operator may not read the log. */
+    private Optional<Boolean> hasRecord(String log, DeadLetter letter, StoredRecord stored) {
         try (LogReader reader = walnut.read(
                 log,
                 ReadOptions.from(Math.max(0, letter.offset()))
@@ -198,11 +205,11 @@ final class LetterOrigins {
                         .skipTrimmed()
                         .skipLost())) {
             StoredRecord found = reader.next();
-            return found != null && found.offset() == letter.offset() && isCopy(stored, found);
+            return Optional.of(found != null && found.offset() == letter.offset() && isCopy(stored, found));
         } catch (WalnutException.OffsetBeyondEnd e) {
-            return false;
+            return Optional.of(false);
         } catch (WalnutException.PermissionDenied e) {
-            return true;
+            return Optional.empty();
         }
     }
 
@@ -212,9 +219,25 @@ final class LetterOrigins {
                 && headers(record.record()).equals(headers(DeadLetter.original(letter)));
     }
 
-    /** Returns whether the position of the group in a log is not past the offset of the letter's record. */
+    /** Returns whether the group is certain to get the letter's record from a log. A queue may have finished jobs behind its position. */
     boolean isAheadOfGroup(String log, DeadLetter letter) {
-        return position(log).filter(at -> at.offset() <= letter.offset()).isPresent();
+        return position(log)
+                .filter(at -> at.offset() <= letter.offset())
+                .filter(at -> untouched.computeIfAbsent(log, _ -> hasFinishedNothingAfter(at)))
+                .isPresent();
+    }
+
+    boolean isReadByGroup(String log) {
+        return position(log).isPresent();
+    }
+
+    private boolean hasFinishedNothingAfter(ConsumerGroups.Position at) {
+        try {
+            return walnut.queue(at.log(), group).describe().depth()
+                    >= walnut.describe(at.log()).endOffset() - at.offset();
+        } catch (WalnutException.QueueNotFound e) {
+            return true;
+        }
     }
 
     private Stream<ConsumerGroups.Reread> rereads(String log, DeadLetter letter, StoredRecord stored) {

@@ -599,6 +599,11 @@ class RedeliveryTest {
         ports.cli("", "group seek undone 1");
         walnut.delete("undone");
         ports.cli("", "log undelete undone");
+        walnut.createLog("undone.retries");
+        walnut.commitCursor("undone.retries", "undone", 0);
+        assertThat(ports.run("", "group replay undone undone.dead --to undone.retries --even-if-processed --dry-run")
+                        .err())
+                .contains("gets that record again");
         assertThat(ports.run("", "group replay undone undone.dead --even-if-processed")
                         .err())
                 .contains("the letter at offset 1", "gets that record again");
@@ -685,6 +690,39 @@ class RedeliveryTest {
             await(() -> walnut.describe("forms.dead").endOffset() == 2);
         }
         assertThat(ports.cli("group replay forms forms.dead").path("replayed").asInt())
+                .isOne();
+    }
+
+    @Test
+    void anUnfinishedJobDoesNotMakeALaterLetterCountAsUnread() throws Exception {
+        create("behind", LogSettings.KEEP_ALL, "slow", "poison");
+        JobQueue queue = walnut.queue("behind", "behind");
+        queue.create(QueueSettings.DEFAULTS.withDeadLetterLog("behind.dead").withLock(Duration.ofHours(1)));
+        queue.reject(List.of(queue.take(2, Duration.ZERO).getLast().receipt()), "a bug");
+        await(() -> walnut.describe("behind.dead").endOffset() == 1);
+        walnut.delete("behind");
+        ports.cli("", "log undelete behind");
+        assertThat(ports.cli("group replay behind behind.dead --even-if-processed")
+                        .path("replayed")
+                        .asInt())
+                .isOne();
+    }
+
+    @Test
+    void aCompleteLetterStaysIfALaterIncompleteOneHasLostItsRecord() throws Exception {
+        create("only", LogSettings.KEEP_ALL, "x".repeat(3_000));
+        failAll("only");
+        ports.cli("", "log alter only.dead --max-record-bytes 1000");
+        ports.cli("", "group seek only 0");
+        try (Worker _ = worker("only").deadLetters("only.dead", 1).startForEach((_, _) -> {
+            throw new IOException("a bug");
+        })) {
+            await(() -> walnut.describe("only.dead").endOffset() == 2);
+        }
+        walnut.trim("only", 1);
+        assertThat(ports.cli("group replay only only.dead --even-if-processed --skip")
+                        .path("replayed")
+                        .asInt())
                 .isOne();
     }
 }
