@@ -25,6 +25,9 @@ public final class FreeSpaceGuard {
     /** The bytes that cursors, leases and producers have asked for since the disks last had free space. */
     private final AtomicLong reserveUsedBytes = new AtomicLong();
 
+    /** The same for the settings of queues. They have a reserve of their own, so that a queue can be paused after consumers have used theirs. */
+    private final AtomicLong settingsUsedBytes = new AtomicLong();
+
     private final AtomicLong refusedCommands = new AtomicLong();
 
     /** @param ownDiskFull returns a message while this node's disk is full */
@@ -57,8 +60,9 @@ public final class FreeSpaceGuard {
         if (!why.isEmpty()) {
             throw ServiceException.of(Code.STORAGE_FULL, why);
         }
-        if (reserveUsedBytes.get() != 0) {
+        if (reserveUsedBytes.get() != 0 || settingsUsedBytes.get() != 0) {
             reserveUsedBytes.set(0);
+            settingsUsedBytes.set(0);
         }
     }
 
@@ -91,14 +95,20 @@ public final class FreeSpaceGuard {
                     Command.Import _,
                     Command.ImportState _,
                     Command.ImportKeys _ -> false;
-            case Command.ConfigureTopicQueue queue when queue.startOffsets().isEmpty() -> true;
+            case Command.ConfigureTopicQueue queue
+            when queue.startOffsets().isEmpty() -> take(settingsUsedBytes, command);
             case Command.MoveTopicCursor move when move.offsets().isEmpty() -> true;
             case Command.UseQueues use
-            when use.requests().stream().allMatch(QueueRequest.Configure.class::isInstance) -> true;
+            when use.requests().stream().allMatch(QueueRequest.Configure.class::isInstance) ->
+                take(settingsUsedBytes, command);
             case Command.Lease lease when lease.durationMs() == 0 -> true;
             case Command.OpenProducer producer when producer.remove() -> true;
-            default -> takeFromReserve(command.encode().remaining());
+            default -> take(reserveUsedBytes, command);
         };
+    }
+
+    private boolean take(AtomicLong usedBytes, Command command) {
+        return usedBytes.addAndGet(command.encode().remaining() + ENTRY_PADDING_BYTES) <= reserveBytes;
     }
 
     /** Counts an entry against the reserve for full disks, and returns whether it fits. */

@@ -220,8 +220,14 @@ class RaftLeaderTest {
 
         leader.apply(new Command.Lease(1, id, "leased", "worker", 0, epoch)).join();
         leader.apply(new Command.OpenProducer(id, 7, 0, true)).join();
-        leader.useQueue(new QueueRequest.Configure(id, "q", QueueSettings.DEFAULT.withPaused(true), 0))
-                .join();
+        var pause = new QueueRequest.Configure(id, "q", QueueSettings.DEFAULT.withPaused(true), 0);
+        leader.useQueue(pause).join();
+        assertThatThrownBy(() -> {
+                    for (int blocks = 0; blocks < (16 << 20) / 8 / 4096; blocks++) {
+                        leader.useQueue(pause).join();
+                    }
+                })
+                .hasMessageContaining("the disks are full");
         leader.apply(move(id, Command.NO_CURSOR)).join();
         assertThat(replica.cursors("log")).doesNotContainKey("reader");
         assertThat(leader.change(new Command.Trim("log", id, 3)).join().startOffset())
