@@ -136,7 +136,7 @@ public final class Restore implements AutoCloseable {
     }
 
     /** Returns the last entry of the chosen point. */
-    private long index(Path scratch) throws IOException, InterruptedException {
+    long index(Path scratch) throws IOException, InterruptedException {
         long index = toTime == null ? toIndex : indexAt(toTime, scratch);
         if (index < 0) {
             throw new IOException("the cluster had no logs at " + toTime + "; choose a later time");
@@ -211,8 +211,12 @@ public final class Restore implements AutoCloseable {
                         throw e;
                     }
                 }
-                if (point.isPassed() || next.completeMs() >= time.toEpochMilli()) {
-                    point.requireCertain(Math.max(ids.get(position).time().toEpochMilli(), next.completeMs()));
+                Instant made = ids.get(position).time();
+                // A later backup with an earlier time shows that the clock was ahead, and has the rewind.
+                if (ids.stream().skip(position + 1L).noneMatch(id -> id.time().isBefore(made))
+                        && (point.isPassed() || next.completeMs() >= time.toEpochMilli())) {
+                    point.requireCertain(
+                            Math.min(archive.clock().millis(), Math.max(made.toEpochMilli(), next.completeMs())));
                     return point.index();
                 }
             }

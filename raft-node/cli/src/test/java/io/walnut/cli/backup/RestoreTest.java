@@ -216,6 +216,16 @@ class RestoreTest {
 
     /** Makes a backup that has the entries, but no usable image. */
     private static Archive backUp(List<Command> commands, String how, int missing, Path directory) throws Exception {
+        return backUp(
+                commands,
+                how,
+                missing,
+                directory,
+                Instant.ofEpochSecond(Files.exists(directory.resolve(Archive.BACKUPS)) ? 1 : 0));
+    }
+
+    private static Archive backUp(List<Command> commands, String how, int missing, Path directory, Instant time)
+            throws Exception {
         Archive archive = new Archive(new DirectoryObjectStore(directory), InstantSource.system());
         List<Backup.Stored> files = new ArrayList<>(
                 List.of(new Backup.Stored(new SnapshotFile("image", 0, "0".repeat(64)), 0, 0, List.of())));
@@ -250,10 +260,7 @@ class RestoreTest {
                         List.of(Archive.hash(bytes))));
             }
         }
-        BackupId id = new BackupId(
-                Files.exists(directory.resolve(Archive.BACKUPS)) ? Instant.EPOCH.plusSeconds(1) : Instant.EPOCH,
-                commands.size() - 1,
-                true);
+        BackupId id = new BackupId(time, commands.size() - 1, true);
         archive.location()
                 .put(
                         Archive.BACKUPS + "/" + id,
@@ -297,6 +304,24 @@ class RestoreTest {
             try (Restore restore = new Restore(archive, archive.ids(), 0, Instant.ofEpochMilli(point.getKey()))) {
                 assertThat(restore.into(options, own, copies, false)).isEqualTo(point.getValue());
             }
+        }
+    }
+
+    @Test
+    void aBackupFromAClockThatWasAheadDoesNotEndTheSearchForATime(@TempDir Path directory) throws Exception {
+        List<Command> commands = List.of(
+                new Command.Upgrade(3),
+                new Command.Create(3_600_000, "ahead"),
+                new Command.Rewind(10),
+                new Command.Create(20, "wanted"),
+                new Command.Create(30, "late"));
+        backUp(commands.subList(0, 2), "complete", -1, directory, Instant.ofEpochMilli(3_600_000));
+        DurableFiles.deleteTree(directory.resolve("wal"));
+        DurableFiles.deleteTree(directory.resolve("links"));
+        Archive archive = backUp(commands, "complete", -1, directory);
+
+        try (Restore restore = new Restore(archive, archive.ids(), 0, Instant.ofEpochMilli(25))) {
+            assertThat(restore.index(directory.resolve("scratch"))).isEqualTo(3);
         }
     }
 }
