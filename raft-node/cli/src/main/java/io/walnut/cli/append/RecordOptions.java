@@ -243,9 +243,10 @@ final class RecordOptions {
             Record copy = JsonLines.parse(lines, source, start, length);
             Optional<String> group = Objects.requireNonNull(copiedLetters).groupOf(copy);
             if (group.isPresent()) {
-                throw new BadInputException("line " + lines + " is a dead letter of group '" + Printable.of(group.get())
-                        + "', and the target holds the letters of that group, so the copy would count as a new one;"
-                        + " use the original with 'walnut group redeliver', or copy it to another log");
+                throw new BadInputException(
+                        "line " + lines + " is a dead letter of group '" + Printable.of(group.get())
+                                + "', and the target holds the letters of that group, so the copy would count as a new one;"
+                                + " use the original with 'walnut group redeliver', or copy it to another log, and use only one of the two");
             }
             return copy;
         }

@@ -92,7 +92,7 @@ final class LastLetters {
                 lastByOffset.merge(origin(letter), new Place(log, stored), BinaryOperator.maxBy(BY_TIME));
             }
         }
-        if (last.size() > MAX_RECORDS) {
+        if (last.size() + lastByOffset.size() > MAX_RECORDS) {
             throw new BadInputException("cannot compare the letters of more than " + MAX_RECORDS
                     + " records; trim the letters that have been used");
         }

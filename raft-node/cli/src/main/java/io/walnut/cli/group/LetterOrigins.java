@@ -14,6 +14,7 @@ import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.protocol.v1.ClusterServiceGrpc;
 import io.walnut.protocol.v1.StatusRequest;
+import io.walnut.wal.logs.LogName;
 import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.Arrays;
@@ -177,19 +178,34 @@ final class LetterOrigins {
 
     /** Returns whether the group is known to have been moved back over the record since its letter, in its log or in a copy of that. */
     boolean wasMovedBack(DeadLetter letter, StoredRecord stored) {
-        return rereads(letter.log(), letter, stored).anyMatch(reread -> !reread.assumed())
-                && (isFromCurrentLog(letter, stored)
-                        || letter.offset()
-                                < restoredEnds.computeIfAbsent(
-                                        letter.log(),
-                                        name -> RawDetails.of(walnut, name).getRestoredEndOffset())
+        return hasKnownMove(letter.log(), letter, stored)
+                && (mayBeLogOf(letter.log(), letter, stored)
                         || hasRecord(letter.log(), letter, stored).orElse(true));
     }
 
     /** The same for another log, which may be that of the letter under a new name. */
     boolean wasMovedBackIn(String log, DeadLetter letter, StoredRecord stored) {
-        return rereads(log, letter, stored).anyMatch(reread -> !reread.assumed())
+        int partition = LogName.partitionNumber(log);
+        return (partition < 0 || partition == LogName.partitionNumber(letter.log()))
+                && hasKnownMove(log, letter, stored)
+                && mayBeLogOf(log, letter, stored)
                 && hasRecord(log, letter, stored).orElse(false);
+    }
+
+    private boolean hasKnownMove(String log, DeadLetter letter, StoredRecord stored) {
+        return rereads(log, letter, stored).anyMatch(reread -> !reread.assumed());
+    }
+
+    /** Returns whether a log is as old as the letter, or has got a record at the letter's offset from a backup. */
+    private boolean mayBeLogOf(String log, DeadLetter letter, StoredRecord stored) {
+        return !createdAt(log).isAfter(stored.timestamp())
+                || letter.offset()
+                        < restoredEnds.computeIfAbsent(
+                                log, name -> RawDetails.of(walnut, name).getRestoredEndOffset());
+    }
+
+    private Instant createdAt(String log) {
+        return created.computeIfAbsent(log, name -> walnut.describe(name).created());
     }
 
     boolean hasRecord(DeadLetter letter, StoredRecord stored) {
@@ -263,9 +279,7 @@ final class LetterOrigins {
 
     /** Returns whether the log that a letter names already existed when the letter was written. The group must have a position there. */
     boolean isFromCurrentLog(DeadLetter letter, StoredRecord stored) {
-        return !created.computeIfAbsent(
-                        letter.log(), name -> walnut.describe(name).created())
-                .isAfter(stored.timestamp());
+        return !createdAt(letter.log()).isAfter(stored.timestamp());
     }
 
     /** Returns the record that a letter names, or empty if it is gone or the operator may not read it. */

@@ -725,4 +725,17 @@ class RedeliveryTest {
                         .asInt())
                 .isOne();
     }
+
+    @Test
+    void aNewTargetIsNotTakenForTheLogOfALetter() throws Exception {
+        create("equal", LogSettings.KEEP_ALL, "job");
+        failAll("equal");
+        Instant written = records("equal.dead").getFirst().timestamp();
+        walnut.createLog("equal.clock");
+        await(() -> walnut.append("equal.clock", record("tick")).timestamp().isAfter(written));
+        create("equal.retries", LogSettings.KEEP_ALL, "job");
+        walnut.commitCursor("equal.retries", "equal", 0);
+        ports.cli("group replay equal equal.dead --to equal.retries");
+        assertThat(values("equal.retries")).containsExactly("job", "job");
+    }
 }
