@@ -34,7 +34,10 @@ public final class QueueConsumer implements AutoCloseable {
     /** How long a stop waits for the cluster to take the last outcomes. */
     private static final Duration SETTLE_TIME = Duration.ofSeconds(3);
 
-    /** Does the work of a job. It is interrupted if the job loses its lock or exceeds the time limit, and at the end of the grace period. */
+    /**
+     * Does the work of a job. It is interrupted if the job loses its lock or exceeds the time limit, and at the end of the grace period. If it
+     * then returns with the interrupt still set, the job is not acknowledged.
+     */
     @FunctionalInterface
     public interface Handler {
         /**

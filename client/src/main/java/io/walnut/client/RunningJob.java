@@ -105,8 +105,14 @@ final class RunningJob {
             handlerFailed(e);
             return true;
         }
-        if (!enter(Phase.STORING)) {
+        // A handler that returns with its interrupt still set may have left its work undone.
+        boolean gaveUp = Thread.currentThread().isInterrupted() && cancelled() != null;
+        if (!enter(gaveUp ? Phase.SETTLING : Phase.STORING)) {
             return false;
+        }
+        if (gaveUp) {
+            settleCancelled();
+            return true;
         }
         Exception failure = store(results);
         unused = enter(Phase.SETTLING);

@@ -142,6 +142,24 @@ class QueueConsumerTest extends WithNode {
     }
 
     @Test
+    void aHandlerThatReturnsWithItsInterruptSetHasNotFinishedItsJob() throws Exception {
+        input(1);
+        QueueConsumer.Handler polite = job -> {
+            try {
+                return block(job);
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                return List.of();
+            }
+        };
+        try (var _ =
+                queue().consumer(polite).gracePeriod(Duration.ofMillis(100)).start()) {
+            await(() -> runs.get() == 1);
+        }
+        assertStillHasItsAttempt();
+    }
+
+    @Test
     void aJobThatFailsDuringAStopIsReturned() throws Exception {
         input(1);
         var closed = new CountDownLatch(1);
