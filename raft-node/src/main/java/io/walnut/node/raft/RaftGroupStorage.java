@@ -256,7 +256,7 @@ public final class RaftGroupStorage implements StateStorage {
 
     @Override
     public void recordCommand(long term, long index, ByteBuffer command) {
-        terms.fingerprints.applied(term, index, command);
+        terms.fingerprints.applied(term, index, command, state::hasTime);
     }
 
     /** A failure must not prevent a snapshot, which may be needed to free space. The maintenance thread retries and reports it. */

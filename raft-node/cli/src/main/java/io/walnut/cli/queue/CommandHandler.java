@@ -75,10 +75,8 @@ final class CommandHandler implements QueueConsumer.Handler {
     public List<LogAppend> process(Job job)
             throws IOException, InterruptedException, RejectedJobException, ReturnedJobException {
         List<LogAppend> results = run(job);
-        boolean _ =
-                Thread
-                        .interrupted(); // the command has exited with 0, whatever has become of the processes that it
-                                        // left
+        boolean _ = Thread.interrupted(); // the command has exited with 0, whatever has become of the processes that it
+        // left
         return results;
     }
 

@@ -195,6 +195,19 @@ public final class LogsState implements ReplicatedState, AutoCloseable {
         packCondition = condition;
     }
 
+    /** Members must agree on this, so it does not change with the release. */
+    @Override
+    public boolean hasTime(ByteBuffer command) {
+        try {
+            Command decoded = Command.decode(command.duplicate());
+            return decoded instanceof Command.Append
+                    || decoded instanceof Command.AtomicAppend
+                    || decoded instanceof Command.Create;
+        } catch (MalformedException | RuntimeException e) {
+            return false; // the error is reported when the command is applied
+        }
+    }
+
     @Override
     public boolean mayApply(ByteBuffer command) {
         Optional<Command> decoded = PackCommands.decode(command);

@@ -31,6 +31,11 @@ public interface ReplicatedState {
     /** Returns the lowest LSN whose record may still be read, or {@code Long.MAX_VALUE} if there is none. */
     long neededLsn();
 
+    /** Returns whether a command has the leader's time, so that no other leader can have written the same. Leaves the buffer as it is. */
+    default boolean hasTime(ByteBuffer command) {
+        return true;
+    }
+
     /** Returns the version that a program must support to apply further commands. Any thread may call this, and it does not block. */
     default int version() {
         return 1;

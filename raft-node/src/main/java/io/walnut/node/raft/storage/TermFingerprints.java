@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.Predicate;
 import java.util.zip.CRC32C;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.jspecify.annotations.Nullable;
@@ -24,6 +25,9 @@ public final class TermFingerprints {
 
     /** The latest fingerprint, while it has room for further entries. */
     private volatile @Nullable TermFingerprint growing;
+
+    /** The entry that must be reported next for {@link #growing} to grow. Owned by the reporting thread. */
+    private long nextIndex;
 
     /** What the file has. Guarded by this. */
     private List<TermFingerprint> stored = List.of();
@@ -50,15 +54,21 @@ public final class TermFingerprints {
         if (previous.getTerm() < next.getTerm() && previous.getIndex() + 1 == next.getIndex()) {
             put(new TermFingerprint(next.getTerm(), next.getIndex(), List.of()));
         }
-        applied(next.getTerm(), next.getIndex(), ByteBuffer.allocate(0));
+        applied(next.getTerm(), next.getIndex(), ByteBuffer.allocate(0), _ -> false);
     }
 
-    /** Leaves the position of the buffer as it is. */
-    public void applied(long term, long index, ByteBuffer command) {
+    /**
+     * Leaves the position of the buffer as it is.
+     *
+     * @param hasTime whether a command has the leader's time. The last checksum waits for one that does
+     */
+    public void applied(long term, long index, ByteBuffer command, Predicate<ByteBuffer> hasTime) {
         TermFingerprint known = growing;
-        if (known != null
-                && known.term() == term
-                && known.firstIndex() + known.checksums().size() == index) {
+        if (known != null && known.term() == term && nextIndex == index) {
+            if (known.checksums().size() == TermFingerprint.MAX_CHECKSUMS - 1 && !hasTime.test(command)) {
+                nextIndex++;
+                return;
+            }
             var crc = new CRC32C();
             crc.update(command.duplicate());
             put(new TermFingerprint(
@@ -76,6 +86,7 @@ public final class TermFingerprints {
         if (byTerm.size() > MAX_TERMS) {
             byTerm.pollFirstEntry();
         }
+        nextIndex = fingerprint.firstIndex() + fingerprint.checksums().size();
         growing = fingerprint.checksums().size() < TermFingerprint.MAX_CHECKSUMS ? fingerprint : null;
     }
 

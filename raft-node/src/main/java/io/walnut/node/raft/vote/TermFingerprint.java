@@ -7,9 +7,10 @@ import java.util.stream.LongStream;
 
 /**
  * Tells two terms with the same number apart. Members whose directories were reverted can use a number again, and Raft then takes
- * different entries for the same. Commands carry the leader's time, so the first few of a term are enough.
+ * different entries for the same. Appends carry the leader's time, so the first few entries of a term and an append are enough.
  *
- * @param checksums the CRC32C of the command in each of the term's first committed entries, and 0 for an entry without one
+ * @param checksums the CRC32C of the command in each of the term's first committed entries, and 0 for an entry without one. The
+ *     last possible one is that of the next command with a time
  */
 public record TermFingerprint(long term, long firstIndex, List<Long> checksums) {
     public static final int MAX_CHECKSUMS = 8;
