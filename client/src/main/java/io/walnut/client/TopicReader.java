@@ -306,7 +306,7 @@ public final class TopicReader implements AutoCloseable {
             } catch (RuntimeException e) {
                 failed = e;
             }
-            if (!tail && !records.isEmpty()) { // a tail has all partitions open, and fails when they are deleted
+            if (!tail && reader.logId() != 0) { // a tail has all partitions open, and fails when they are deleted
                 sameTopic.check(log, reader);
             }
             if (!deliver(log, records, reader.lastBoundary(), progress)) {

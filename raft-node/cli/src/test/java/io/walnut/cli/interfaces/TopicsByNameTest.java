@@ -354,9 +354,10 @@ class TopicsByNameTest {
                 .containsExactly("unread/0", "unread/1");
     }
 
-    @Test
-    void aReadFailsIfAnotherTopicTakesTheName() {
-        PartitionedLog topic = ports.java.partitioned("replaced");
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aReadFailsIfAnotherTopicTakesTheName(boolean empty) {
+        PartitionedLog topic = ports.java.partitioned("replaced-" + empty);
         Runnable fill = () -> {
             topic.create(2, LogSettings.KEEP_ALL);
             topic.logs().forEach(log -> ports.java.append(log, Record.of(new byte[1])));
@@ -365,7 +366,11 @@ class TopicsByNameTest {
         try (TopicReader reader = topic.read(topic.offsets(OffsetSelector.START))) {
             assertThat(reader.next()).isNotNull();
             topic.delete();
-            fill.run();
+            if (empty) {
+                topic.create(2, LogSettings.KEEP_ALL);
+            } else {
+                fill.run();
+            }
             assertThatThrownBy(reader::next).isInstanceOf(WalnutException.LogNotFound.class);
         }
     }
