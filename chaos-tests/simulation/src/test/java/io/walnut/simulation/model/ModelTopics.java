@@ -252,14 +252,12 @@ public final class ModelTopics {
             raise(joined, inherits ? lowestEpoch(all.subList(0, number)) : entry(all.getFirst()).epoch);
             addCursors(entry(all.getFirst()), joined);
         }
-        // partitions.md: "An undeleted partition keeps its own settings, but its queues are paused if those of the
-        // topic are."
+        // partitions.md: "its queues get the pause and the `--keep-unfinished` of the topic's."
         if (number > 0 && isDeclared(log) && model.version() >= StateVersion.KEPT_TOPIC_CURSORS) {
             entry(all.getFirst()).queues.forEach((queue, ofTopic) -> {
                 QueueSettings own = model.queues.settings(log, queue);
-                if (own.paused() != ofTopic.paused()) {
-                    model.queues.configure(
-                            new QueueRequest.Configure(log.id, queue, own.withPaused(ofTopic.paused()), 0));
+                if (own.paused() != ofTopic.paused() || own.keepsUnfinished() != ofTopic.keepsUnfinished()) {
+                    model.queues.configure(new QueueRequest.Configure(log.id, queue, own.withControlsOf(ofTopic), 0));
                 }
             });
         }

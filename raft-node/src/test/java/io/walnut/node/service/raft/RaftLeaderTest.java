@@ -220,7 +220,7 @@ class RaftLeaderTest {
 
         leader.apply(new Command.Lease(1, id, "leased", "worker", 0, epoch)).join();
         leader.apply(new Command.OpenProducer(id, 7, 0, true)).join();
-        var pause = new QueueRequest.Configure(id, "q", QueueSettings.DEFAULT.withPaused(true), 0);
+        var pause = new QueueRequest.Configure(id, "q", new QueueSettings(30_000, 5, 0, 0, "", true, false), 0);
         leader.useQueue(pause).join();
         assertThatThrownBy(() -> {
                     for (int blocks = 0; blocks < (16 << 20) / 8 / 4096; blocks++) {

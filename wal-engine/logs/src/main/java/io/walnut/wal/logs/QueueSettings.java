@@ -54,8 +54,10 @@ public record QueueSettings(
         this(lockMs, maxAttempts, backoffMs, delayMs, deadLetterLog, false, false);
     }
 
-    public QueueSettings withPaused(boolean isPaused) {
-        return new QueueSettings(lockMs, maxAttempts, backoffMs, delayMs, deadLetterLog, isPaused, keepsUnfinished);
+    /** Returns these settings with the pause of others, and with their hold on retention. */
+    public QueueSettings withControlsOf(QueueSettings other) {
+        return new QueueSettings(
+                lockMs, maxAttempts, backoffMs, delayMs, deadLetterLog, other.paused, other.keepsUnfinished);
     }
 
     /** Creates settings from the fields that commands and images store. */

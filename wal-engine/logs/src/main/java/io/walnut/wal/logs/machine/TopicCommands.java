@@ -383,7 +383,7 @@ record TopicCommands(
             count++;
         }
         if (extendsTopic && applied.version() >= StateVersion.KEPT_TOPIC_CURSORS) {
-            followPauses(first, log);
+            followQueueControls(first, log);
         }
         if (first.equals(log) && !replaces) {
             log.setTopic(log.topic().withPartitions(count));
@@ -397,14 +397,14 @@ record TopicCommands(
         }
     }
 
-    /** The queues of a topic may have been paused or resumed while one of its partitions was deleted. */
-    private void followPauses(LogState first, LogState log) {
+    /** The queues of a topic may have been paused, or told to hold back retention, while one of its partitions was deleted. */
+    private void followQueueControls(LogState first, LogState log) {
         new TreeMap<>(first.topic().queues()).forEach((name, ofTopic) -> {
             JobQueue queue = log.queues().get(name);
-            if (queue != null && queue.settings().paused() != ofTopic.paused()) {
+            if (queue != null && !queue.settings().equals(queue.settings().withControlsOf(ofTopic))) {
                 Result _ = queueCommands.configure(
                         new QueueRequest.Configure(
-                                log.id, name, queue.settings().withPaused(ofTopic.paused()), 0),
+                                log.id, name, queue.settings().withControlsOf(ofTopic), 0),
                         clock.timeMs());
             }
         });

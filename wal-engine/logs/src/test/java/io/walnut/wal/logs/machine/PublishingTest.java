@@ -155,12 +155,13 @@ class PublishingTest {
     @ValueSource(booleans = {false, true})
     void anUndeletedPartitionFollowsAPauseOfItsTopic(boolean paused) {
         createOrders(StateVersion.latest());
-        var settings = new QueueSettings(30, 4, 5, 0, "");
+        var settings = new QueueSettings(30, 4, 5, 0, "", paused, paused);
         long last = id("orders/2");
-        apply(new Command.ConfigureTopicQueue(3, topic("orders"), "q", settings.withPaused(!paused), List.of()));
+        apply(new Command.ConfigureTopicQueue(
+                3, topic("orders"), "q", new QueueSettings(30, 4, 5, 0, "", !paused, !paused), List.of()));
         apply(new Command.SoftDelete(4, new LogSeries("orders/2", last, 0), Command.ANY_OFFSET));
-        apply(new Command.ConfigureTopicQueue(5, topic("orders"), "q", settings.withPaused(paused), List.of()));
+        apply(new Command.ConfigureTopicQueue(5, topic("orders"), "q", settings, List.of()));
         assertThat(apply(new Command.Undelete(last, "orders/2", false, false))).isInstanceOf(Result.Done.class);
-        assertThat(state.queues().settings(last, "q")).contains(settings.withPaused(paused));
+        assertThat(state.queues().settings(last, "q")).contains(settings);
     }
 }
