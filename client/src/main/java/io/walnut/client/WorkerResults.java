@@ -86,11 +86,14 @@ final class WorkerResults {
     /** An append without records is not sent, so the other results would be stored whether or not its condition holds. */
     private static void requireNoGuard(LogAppend empty, List<LogAppend> results) throws NotJoinable {
         AppendCondition condition = empty.condition();
-        if ((condition.key() != null || !condition.keyVersions().isEmpty())
+        if ((condition.key() != null
+                        || !condition.keyVersions().isEmpty()
+                        || condition.endOffset() != AppendCondition.ANYWHERE
+                        || condition.writerEpoch() != 0)
                 && results.stream().anyMatch(other -> !other.records().isEmpty())) {
             throw new NotJoinable(
                     "the handler returned an append to log '" + empty.log()
-                            + "' with a condition on a key, but without records; expected at least one, because the condition is not checked otherwise",
+                            + "' with a condition, but without records; expected at least one, because the condition is not checked otherwise",
                     false);
         }
     }

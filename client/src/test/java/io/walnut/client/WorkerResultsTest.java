@@ -27,10 +27,14 @@ class WorkerResultsTest {
     }
 
     @Test
-    void aConditionOnAKeyIsNotDroppedWithAnEmptyAppend() throws Exception {
-        LogAppend empty = LogAppend.to("accounts").onlyIf(GUARD);
-        assertThatThrownBy(() -> WorkerResults.join(List.of(empty, to("mails")), 1))
-                .hasMessageContaining("without records");
-        assertThat(WorkerResults.join(List.of(empty), 1)).isEmpty();
+    void aConditionIsNotDroppedWithAnEmptyAppend() throws Exception {
+        for (AppendCondition condition : List.of(GUARD, new AppendCondition(0, 0), new AppendCondition(-1, 7))) {
+            LogAppend empty = LogAppend.to("accounts").onlyIf(condition);
+            assertThatThrownBy(() -> WorkerResults.join(List.of(empty, to("mails")), 1))
+                    .hasMessageContaining("without records");
+            assertThat(WorkerResults.join(List.of(empty), 1)).isEmpty();
+        }
+        assertThat(WorkerResults.join(List.of(LogAppend.to("accounts"), to("mails")), 1))
+                .hasSize(1);
     }
 }
