@@ -624,6 +624,8 @@ class BackupTest {
                 .contains("cannot read the key file");
         DurableFiles.deleteTree(backups.resolve("keys")); // as by a copy that leaves out empty files
         assertThat(run(1, "backup", "create", backups, at)).contains("is encrypted", "--key-file");
+        run(1, "backup", "create", backups, at, "--key-file=" + outdated);
+        assertThat(backups.resolve("keys")).doesNotExist();
         assertThat(run(1, "backup", "prune", backups, "--keep=1")).contains("is encrypted", "--key-file");
         run(0, "backup", "prune", backups, "--keep=1", key);
         assertThat(restored(key)).containsExactly("first order", "b");

@@ -54,6 +54,10 @@ final class ArchiveEncryption {
             }
             NewKey primary = () -> store.put(KEYS + "/" + keys.primaryId(), new byte[0]);
             if (used.isEmpty()) {
+                Optional<BackupId> newest = newestBackup(store);
+                if (newest.isPresent()) { // only its keys/ is missing, and a wrong key file must not be recorded there
+                    Backup _ = new Archive(encrypted, clock).read(newest.get());
+                }
                 primary.record(); // now, or a killed run could leave an encrypted lock in an unencrypted location
             } else if (!used.contains(keys.primaryId())) {
                 return new Archive(encrypted, clock, primary);
@@ -72,9 +76,13 @@ final class ArchiveEncryption {
 
     /** For the same case. Looks at a backup, because a plaintext block can begin with any bytes. */
     private static boolean hasEncryptedBackup(ObjectStore store) throws IOException {
-        Optional<BackupId> newest = store.list(Archive.BACKUPS).stream()
+        Optional<BackupId> newest = newestBackup(store);
+        return newest.isPresent() && ObjectStores.isEncrypted(store, Archive.BACKUPS + "/" + newest.get());
+    }
+
+    private static Optional<BackupId> newestBackup(ObjectStore store) throws IOException {
+        return store.list(Archive.BACKUPS).stream()
                 .flatMap(name -> BackupId.parse(name).stream())
                 .max(Comparator.naturalOrder());
-        return newest.isPresent() && ObjectStores.isEncrypted(store, Archive.BACKUPS + "/" + newest.get());
     }
 }
