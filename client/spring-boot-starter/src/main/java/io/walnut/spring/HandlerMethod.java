@@ -48,7 +48,10 @@ final class HandlerMethod {
                 .toList();
         if (parameters.size() != 1
                 || List.<Type>of(Job.class, StoredRecord.class, TopicRecord.class)
-                        .contains(parameters.get(0))) {
+                        .contains(
+                                erased(parameters.get(0)) == List.class
+                                        ? content(parameters.get(0))
+                                        : parameters.get(0))) {
             throw new IllegalStateException(name + " takes "
                     + List.of(declared.getParameterTypes()).stream()
                             .map(Class::getSimpleName)

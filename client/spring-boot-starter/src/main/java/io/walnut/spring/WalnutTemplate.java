@@ -60,6 +60,11 @@ public final class WalnutTemplate {
         if (!repeats(appends, WalnutTemplate::logAndKey)) {
             try {
                 return walnut.appendAll(List.of(appends));
+            } catch (WalnutException.IdempotencyConflict e) {
+                // The first call may have had to join them, and the key then stands for the joined append.
+                if (!repeats(appends, append -> List.of(append.log(), append.condition()))) {
+                    throw e;
+                }
             } catch (WalnutException.InvalidRequest e) {
                 // Only the cluster knows whether different keys share a partition.
                 if (e.code() != ErrorCode.ERROR_CODE_INVALID_ARGUMENT

@@ -20,6 +20,7 @@ import io.walnut.client.Job;
 import io.walnut.client.LogAppend;
 import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
+import io.walnut.client.StoredRecord;
 import io.walnut.client.WalnutException;
 import java.time.Duration;
 import java.util.List;
@@ -27,6 +28,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -216,6 +218,13 @@ class HandlersTest {
                     .map(Appended::firstOffset)
                     .containsExactly(1L, 0L);
 
+            cluster.client().partitioned("t-once").create(1, LogSettings.KEEP_ALL);
+            LogAppend[] once = Stream.of("a", "b")
+                    .map(key -> template.to("t-once", key, "x").onlyIf(AppendCondition.idempotencyKey("id")))
+                    .toArray(LogAppend[]::new);
+            assertThat(template.appendAll(once)).noneMatch(Appended::duplicate);
+            assertThat(template.appendAll(once)).allMatch(Appended::duplicate);
+
             template.delete("t-paid", "ann");
             assertThat(template.get("t-paid", "ann", String.class)).isEmpty();
             assertThat(cluster.client().cursors("t-paid")).isEmpty();
@@ -301,6 +310,12 @@ class HandlersTest {
     }
 
     @EnableAutoConfiguration
+    static class RawRecords {
+        @WalnutWorker(log = "l", group = "g")
+        void convert(List<StoredRecord> records) {}
+    }
+
+    @EnableAutoConfiguration
     static class ListOfJobs {
         @WalnutQueue(log = "l", queue = "q")
         void charge(List<Payment> payments) {}
@@ -311,6 +326,8 @@ class HandlersTest {
         assertThatThrownBy(() -> start("e", ListOfJobs.class)).hasStackTraceContaining("one job at a time");
         assertThatThrownBy(() -> start("e", WrongResult.class)).hasStackTraceContaining("WrongResult.convert returns");
         assertThatThrownBy(() -> start("e", WrongParameters.class)).hasStackTraceContaining("takes [String, Payment]");
+        assertThatThrownBy(() -> start("e", RawRecords.class))
+                .hasStackTraceContaining("expected one value or Received");
         assertThatThrownBy(() -> start("e", Shop.class, "concurrency=many"))
                 .hasStackTraceContaining("Shop.charge is wrong: concurrency is 'many'");
     }
