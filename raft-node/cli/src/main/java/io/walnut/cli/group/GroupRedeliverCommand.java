@@ -87,7 +87,7 @@ final class GroupRedeliverCommand extends LetterCommand {
                         "gone");
             }
             if (origins.mayHaveProcessed(letter, stored)) {
-                if (isSuperseded(letter, stored, true)) {
+                if (isSuperseded(letter, stored, () -> true)) {
                     return;
                 }
                 requireEvenIfProcessed();

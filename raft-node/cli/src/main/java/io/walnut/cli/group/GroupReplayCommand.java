@@ -20,6 +20,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -139,7 +140,10 @@ final class GroupReplayCommand extends LetterCommand {
             requireNoCopiedLetter(original);
             if (origins.mayHaveProcessed(letter, stored)) {
                 if (origins.isFromCurrentLog(letter, stored)
-                        && hasLaterLetter(letter, stored, !original.holder.equals(name))) {
+                        && hasLaterLetter(
+                                letter,
+                                stored,
+                                () -> !original.holder.equals(name) || origins.hasRecord(letter, stored))) {
                     return;
                 }
                 // Earlier releases replayed all letters, so only a move that is known stops this one.
@@ -161,6 +165,9 @@ final class GroupReplayCommand extends LetterCommand {
                     requireEvenIfProcessed();
                 }
             }
+            if (target != null && origins.wasMovedBackElsewhere(letter, stored)) {
+                requireEvenIfProcessed();
+            }
             if (pending.size() == STEP_RECORDS || pendingBytes + original.sizeBytes() > STEP_BYTES) {
                 flush(stored.offset());
             }
@@ -175,7 +182,7 @@ final class GroupReplayCommand extends LetterCommand {
         }
 
         /** Earlier releases replayed any number of letters, so too many to compare are no reason to refuse. */
-        private boolean hasLaterLetter(DeadLetter letter, StoredRecord stored, boolean recordExists) {
+        private boolean hasLaterLetter(DeadLetter letter, StoredRecord stored, BooleanSupplier recordExists) {
             try {
                 return comparesLetters && isSuperseded(letter, stored, recordExists);
             } catch (BadInputException e) {

@@ -22,6 +22,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.BiPredicate;
 import java.util.function.BinaryOperator;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
@@ -99,11 +100,11 @@ final class LastLetters {
     }
 
     /** @param recordExists whether the record is still in its log. Otherwise an incomplete letter cannot replace a complete one */
-    boolean hasLater(DeadLetter letter, String log, StoredRecord stored, boolean recordExists) {
+    boolean hasLater(DeadLetter letter, String log, StoredRecord stored, BooleanSupplier recordExists) {
         var own = new Place(log, stored);
         return BY_TIME.compare(last.getOrDefault(record(letter, stored), own), own) > 0
-                || ((recordExists || !letter.complete())
-                        && BY_TIME.compare(lastByOffset.getOrDefault(origin(letter), own), own) > 0);
+                || (BY_TIME.compare(lastByOffset.getOrDefault(origin(letter), own), own) > 0
+                        && (!letter.complete() || recordExists.getAsBoolean()));
     }
 
     private static Map.Entry<String, Long> origin(DeadLetter letter) {

@@ -25,6 +25,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -186,7 +187,7 @@ abstract class LetterCommand extends ClientCommand {
         abstract void flush(long next) throws IOException;
 
         /** Returns whether a later letter stands for the same record, so that this one is to be left out. */
-        final boolean isSuperseded(DeadLetter letter, StoredRecord stored, boolean recordExists)
+        final boolean isSuperseded(DeadLetter letter, StoredRecord stored, BooleanSupplier recordExists)
                 throws BadInputException {
             if (lastLetters == null) {
                 lastLetters = new LastLetters(walnut, group, letterLogs, this::replacesEarlierLetters);

@@ -22,6 +22,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -183,13 +184,25 @@ final class LetterOrigins {
                         || hasRecord(letter.log(), letter, stored).orElse(true));
     }
 
-    /** The same for another log, which may be that of the letter under a new name. */
+    /** The same for a log that has the letter's record under another name. */
     boolean wasMovedBackIn(String log, DeadLetter letter, StoredRecord stored) {
+        return mayBeMovedCopy(log, letter, stored)
+                && hasRecord(log, letter, stored).orElse(false);
+    }
+
+    /** The same if the group has left the letter's log, which may then be any of its others under a new name. */
+    boolean wasMovedBackElsewhere(DeadLetter letter, StoredRecord stored) {
+        return !isReadByGroup(letter.log())
+                && Objects.requireNonNull(positions).keySet().stream()
+                        .anyMatch(log -> mayBeMovedCopy(log, letter, stored)
+                                && hasRecord(log, letter, stored).orElse(true));
+    }
+
+    private boolean mayBeMovedCopy(String log, DeadLetter letter, StoredRecord stored) {
         int partition = LogName.partitionNumber(log);
         return (partition < 0 || partition == LogName.partitionNumber(letter.log()))
                 && hasKnownMove(log, letter, stored)
-                && mayBeLogOf(log, letter, stored)
-                && hasRecord(log, letter, stored).orElse(false);
+                && mayBeLogOf(log, letter, stored);
     }
 
     private boolean hasKnownMove(String log, DeadLetter letter, StoredRecord stored) {
@@ -212,7 +225,7 @@ final class LetterOrigins {
         return hasRecord(letter.log(), letter, stored).orElse(false);
     }
 
-    /** Empty if the operator may not read the log. */
+    /** Empty if the log no longer has a record at that offset, or the operator may not read it. */
     private Optional<Boolean> hasRecord(String log, DeadLetter letter, StoredRecord stored) {
         try (LogReader reader = walnut.read(
                 log,
@@ -221,7 +234,12 @@ final class LetterOrigins {
                         .skipTrimmed()
                         .skipLost())) {
             StoredRecord found = reader.next();
-            return Optional.of(found != null && found.offset() == letter.offset() && isCopy(stored, found));
+            if (found != null && found.offset() == letter.offset()) {
+                return Optional.of(isCopy(stored, found));
+            }
+            return found != null || letter.offset() < walnut.describe(log).endOffset()
+                    ? Optional.empty()
+                    : Optional.of(false);
         } catch (WalnutException.OffsetBeyondEnd e) {
             return Optional.of(false);
         } catch (WalnutException.PermissionDenied e) {

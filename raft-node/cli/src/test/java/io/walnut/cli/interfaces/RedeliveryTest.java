@@ -649,6 +649,14 @@ class RedeliveryTest {
         assertThat(ports.run("", "group replay renamed renamed.dead --to renamed.new")
                         .err())
                 .contains("gets that record again");
+        walnut.commitCursor("renamed.new", "renamed", 1);
+        walnut.trim("renamed.new", 1);
+        walnut.createLog("renamed.retries");
+        for (String target : List.of("renamed.new", "renamed.retries")) {
+            assertThat(ports.run("", "group replay renamed renamed.dead --to " + target)
+                            .err())
+                    .contains("may have processed that record");
+        }
     }
 
     @Test
@@ -719,6 +727,11 @@ class RedeliveryTest {
         })) {
             await(() -> walnut.describe("only.dead").endOffset() == 2);
         }
+        walnut.createLog("only.retries");
+        assertThat(ports.cli("group replay only only.dead --to only.retries --even-if-processed --dry-run")
+                        .path("to_replay")
+                        .asInt())
+                .isOne();
         walnut.trim("only", 1);
         assertThat(ports.cli("group replay only only.dead --even-if-processed --skip")
                         .path("replayed")
