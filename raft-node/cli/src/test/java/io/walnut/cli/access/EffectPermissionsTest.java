@@ -16,6 +16,7 @@ import io.walnut.cli.access.Effects.Subject;
 import io.walnut.cli.access.Effects.Way;
 import io.walnut.client.AppendCondition;
 import io.walnut.client.DeletedLog;
+import io.walnut.client.LogInfo;
 import io.walnut.client.LogSettings;
 import io.walnut.client.PartitionedLog;
 import io.walnut.client.QueueSettings;
@@ -40,6 +41,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -109,7 +111,7 @@ class EffectPermissionsTest {
             - {who: "client:user", logs: [seen, workers/unseen], verbs: [read, consume, create]}
             - {who: "client:user", logs: unseen, verbs: [consume]}
             - {who: "client:user", logs: most/2, verbs: [read]}
-            - {who: "client:user", logs: [back/0, fill/0, fill/1, tenant/1], verbs: [read, append, consume, create, delete]}
+            - {who: "client:user", logs: [back/0, fill/0, fill/1, tenant/1, race/0, race/1, race/2], verbs: [read, append, consume, create, delete]}
             - {who: "client:user", logs: "free-*", verbs: [read, append, consume, create, alter, trim, delete]}
             """);
     private final List<AclEntry> acls = new ArrayList<>();
@@ -382,6 +384,18 @@ class EffectPermissionsTest {
         user.java.createLog("fill/0");
         assertThatThrownBy(() -> user.java.createLog("fill/1")).hasMessageContaining("the log 'fill/2' would get");
         user.java.createLog("tenant/1");
+
+        user.java.createLog("race/0");
+        admin.java.createLog("race/3");
+        List<Callable<LogInfo>> both =
+                List.of(() -> user.java.createLog("race/1"), () -> user.java.createLog("race/2"));
+        for (int round = 0; round < 10; round++) {
+            var _ = threads.invokeAll(both);
+            List<String> created =
+                    admin.java.list("race/").stream().map(LogInfo::name).toList();
+            assertThat(created).hasSize(3);
+            user.java.delete(created.get(1));
+        }
     }
 
     @Test

@@ -133,15 +133,16 @@ public final class DeletedLogOperations {
             var undelete = new Command.Undelete(
                     logId, newName, keepExpired || log.expiresMs() <= nowMs, log.sealsMs() <= nowMs);
             permissions.check(call, log, contents, target, undelete.changes().keySet());
-            if (target.count() == 0 && newName.equals(log.name())) {
-                guard.checkReturn(call.caller(), newName, contents.topic());
-            }
             if (target.logName(0).startsWith(ServiceOperation.INTERNAL_PREFIX)) {
                 throw ServiceException.refused("the Kafka port owns the logs below " + ServiceOperation.INTERNAL_PREFIX
                         + "; choose another name");
             }
-            LogInfo _ =
-                    wait.forChange(call, guard.publish(call.caller(), target, () -> submit(undelete, name, contents)));
+            CallRunner.Work<CompletableFuture<LogInfo>> submit = () -> submit(undelete, name, contents);
+            LogInfo _ = wait.forChange(
+                    call,
+                    target.count() == 0 && newName.equals(log.name())
+                            ? guard.createLog(call.caller(), newName, contents.topic(), submit)
+                            : guard.publish(call.caller(), target, submit));
             return undelete.changes().keySet();
         });
     }

@@ -8,6 +8,7 @@ import io.walnut.node.service.call.ServiceInternal;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogName;
+import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.TopicState;
 import io.walnut.wal.logs.command.LogSeries;
 import java.util.EnumSet;
@@ -16,6 +17,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Refuses changes of single logs that would hide records from the readers of a topic. Used at the leader. Thread-safe. */
@@ -36,6 +39,26 @@ public final class PartitionGuard {
     /** Submits the creation of a log, unless it would leave a hole in a topic, or both a log {@code x} and a log {@code x/0}. */
     <T> CompletableFuture<T> createLog(Caller caller, String name, CallRunner.Work<CompletableFuture<T>> submit)
             throws ServiceException {
+        return createLog(caller, name, TopicState.SINGLE, submit);
+    }
+
+    /** @param returning what a log {@code NAME/0} brings back for the numbered logs behind it */
+    <T> CompletableFuture<T> createLog(
+            Caller caller, String name, TopicState returning, CallRunner.Work<CompletableFuture<T>> submit)
+            throws ServiceException {
+        String topic = name.endsWith(FIRST) ? name.substring(0, name.length() - FIRST.length()) : name;
+        // Hierarchies such as account/7 and account/7/0 are no topics.
+        boolean harmless =
+                LogName.partitionNumber(topic) >= 0 || replica.find(name).isPresent();
+        String rival = topic.equals(name) ? name + FIRST : topic;
+        synchronized (this) { // two logs that are created at once can close a gap that neither closes alone
+            checkNumbered(caller, name, returning);
+            reserve(name, harmless ? null : rival);
+        }
+        return submitReserved(name, submit);
+    }
+
+    private void checkNumbered(Caller caller, String name, TopicState returning) throws ServiceException {
         int number = LogName.partitionNumber(name);
         if (number >= 0 && replica.find(name).isEmpty()) {
             String parent = LogName.parent(name);
@@ -44,14 +67,16 @@ public final class PartitionGuard {
             if (replica.find(parent).isEmpty()) {
                 checkNoGain(caller, "creating '" + name + "'", parent, number + 1);
             }
-            checkJoining(caller, parent, number);
+            requireOnFollowing(
+                    caller,
+                    parent,
+                    number,
+                    number == 0 ? neededToShare(returning) : neededToJoin(caller, parent, number));
         }
-        String topic = name.endsWith(FIRST) ? name.substring(0, name.length() - FIRST.length()) : name;
-        // Hierarchies such as account/7 and account/7/0 are no topics.
-        boolean harmless =
-                LogName.partitionNumber(topic) >= 0 || replica.find(name).isPresent();
-        String rival = topic.equals(name) ? name + FIRST : topic;
-        return create(name, harmless ? null : rival, submit);
+    }
+
+    private synchronized boolean existsOrWill(String log) {
+        return creating.containsKey(log) || replica.find(log).isPresent();
     }
 
     /**
@@ -86,7 +111,7 @@ public final class PartitionGuard {
 
     /** Throws if the caller would gain a permission on the numbered logs from {@code from} on, once they are partitions. */
     private void checkNoGain(Caller caller, String change, String topic, int from) throws ServiceException {
-        for (int number = from; replica.find(topic + "/" + number).isPresent(); number++) {
+        for (int number = from; existsOrWill(topic + "/" + number); number++) {
             String log = topic + "/" + number;
             Optional<Permission> gained = caller.gainedAsPartition(topic, log);
             if (gained.isPresent()) {
@@ -98,44 +123,46 @@ public final class PartitionGuard {
     }
 
     /**
-     * Throws if a log would close a gap, and so put a writer epoch, cursors or queues on logs after it that the caller may not change. What
-     * the caller could add to the first log before the command is applied counts too.
+     * Returns the permissions for what a log that closes a gap would put on the logs after it: a writer epoch, cursors and queues. What the
+     * caller could add to the first log before the command is applied counts too.
      */
-    private void checkJoining(Caller caller, String topic, int number) throws ServiceException {
-        Optional<KnownTopic> found = replica.topics().find(topic).filter(known -> known.partitions() == number);
-        if (found.isEmpty()) {
-            return;
+    private Set<Permission> neededToJoin(Caller caller, String topic, int number) {
+        Optional<TopicState> shared = replica.topics().find(topic).map(KnownTopic::state);
+        if (!existsOrWill(topic + "/" + (number + 1))
+                || !IntStream.range(shared.map(TopicState::partitions).orElse(0), number)
+                        .allMatch(before -> existsOrWill(topic + "/" + before))) {
+            return Set.of();
         }
-        Set<Permission> needed = neededToShare(found.get().state());
-        if (caller.may(Permission.APPEND, topic + FIRST) || found.get().state().writerEpoch() > 0) {
+        Set<Permission> needed = neededToShare(shared.orElse(TopicState.SINGLE));
+        if (caller.may(Permission.APPEND, topic + FIRST)
+                || shared.filter(state -> state.writerEpoch() > 0).isPresent()) {
             needed.add(Permission.APPEND);
         }
         if (caller.may(Permission.CONSUME, topic + FIRST)) {
-            needed.add(Permission.CONSUME);
-            if (caller.may(Permission.READ, topic + FIRST)) {
-                needed.add(Permission.READ);
-            }
+            Stream.of(Permission.CONSUME, Permission.READ, Permission.ALTER)
+                    .filter(permission -> caller.may(permission, topic + FIRST))
+                    .forEach(needed::add);
         }
-        requireOnFollowing(caller, topic, number, needed);
-    }
-
-    /** Throws if a log {@code NAME/0} would bring back cursors or queues for numbered logs that the caller may not change. */
-    void checkReturn(Caller caller, String name, TopicState shared) throws ServiceException {
-        if (LogName.partitionNumber(name) == 0) {
-            requireOnFollowing(caller, LogName.parent(name), 0, neededToShare(shared));
-        }
+        return needed;
     }
 
     private static Set<Permission> neededToShare(TopicState shared) {
-        if (!shared.queues().isEmpty()) {
-            return EnumSet.of(Permission.CONSUME, Permission.READ); // dead letters are copies of the records
+        Set<Permission> needed = EnumSet.noneOf(Permission.class);
+        if (!shared.cursors().isEmpty() || !shared.queues().isEmpty()) {
+            needed.add(Permission.CONSUME);
         }
-        return shared.cursors().isEmpty() ? EnumSet.noneOf(Permission.class) : EnumSet.of(Permission.CONSUME);
+        if (!shared.queues().isEmpty()) {
+            needed.add(Permission.READ); // dead letters are copies of the records
+        }
+        if (shared.queues().values().stream().anyMatch(QueueSettings::keepsUnfinished)) {
+            needed.add(Permission.ALTER); // it holds back retention
+        }
+        return needed;
     }
 
     private void requireOnFollowing(Caller caller, String topic, int number, Set<Permission> needed)
             throws ServiceException {
-        for (int next = number + 1; replica.find(topic + "/" + next).isPresent(); next++) {
+        for (int next = number + 1; !needed.isEmpty() && existsOrWill(topic + "/" + next); next++) {
             String log = topic + "/" + next;
             for (Permission permission : needed) {
                 if (!caller.may(permission, log)) {
@@ -162,12 +189,12 @@ public final class PartitionGuard {
     /** Submits the creation of a series. The state machine itself refuses it if a log of the same name exists. */
     <T> CompletableFuture<T> createSeries(String name, CallRunner.Work<CompletableFuture<T>> submit)
             throws ServiceException {
-        return create(name + FIRST, null, submit);
+        reserve(name + FIRST, null);
+        return submitReserved(name + FIRST, submit);
     }
 
-    private <T> CompletableFuture<T> create(
-            String name, @Nullable String rival, CallRunner.Work<CompletableFuture<T>> submit) throws ServiceException {
-        reserve(name, rival);
+    private <T> CompletableFuture<T> submitReserved(String name, CallRunner.Work<CompletableFuture<T>> submit)
+            throws ServiceException {
         try {
             return submit.run().whenComplete((_, _) -> release(name));
         } catch (ServiceException | RuntimeException e) {
