@@ -10,6 +10,7 @@ import io.walnut.node.service.call.BoundedWait;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.coordinator.ConsumerGroup;
 import io.walnut.node.service.log.LogOperations;
 import io.walnut.node.service.log.PartitionGuard;
 import io.walnut.node.service.state.LogLeader;
@@ -150,6 +151,26 @@ public final class RestoreOperations {
             throw ServiceException.refused(
                     "'" + target.name
                             + "' is in use or already restored, and a restore overwrites nothing; choose another name with --as");
+        }
+        requireSameKafkaTopic(target);
+    }
+
+    /** Kafka's id of a topic is that of its partition 0, and its groups have no offsets under a new id. */
+    private void requireSameKafkaTopic(Target target) throws ServiceException {
+        KnownTopic topic = replica.topics()
+                .of(target.name)
+                .filter(found -> found.partition(0).equals(target.name))
+                .orElse(null);
+        for (int number = 1; topic != null && number < topic.partitions(); number++) {
+            for (var cursor : replica.cursors(topic.partition(number)).entrySet()) {
+                if (cursor.getKey().startsWith(ConsumerGroup.KAFKA_PREFIX)
+                        && cursor.getValue().offset() > 0) {
+                    throw ServiceException.refused("a new '" + target.name + "' would make '" + cursor.getKey()
+                            + "' lose its offsets in the other partitions; choose another name with --as, and copy the records with"
+                            + " 'walnut read NAME --output jsonl | walnut append " + target.name
+                            + " --format records'");
+                }
+            }
         }
     }
 
