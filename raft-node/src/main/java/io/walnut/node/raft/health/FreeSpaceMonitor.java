@@ -18,7 +18,7 @@ import org.slf4j.LoggerFactory;
  * <p>One thread calls {@link #poll}, which blocks for as long as the file system hangs. Any thread may call the other methods,
  * which never block.
  *
- * <p>Trimming or removing logs frees space within about ten seconds on a full disk, and within a minute otherwise. A leader that is
+ * <p>Trimming or removing logs frees whole segments within about ten seconds on a full disk, and other space within a minute. A leader that is
  * sending a snapshot keeps the later segments until the follower has caught up, or has made no progress for ten minutes. An idle node
  * notices a hanging disk after about 3 s if the query for free space hangs too, and otherwise at its next write.
  */
@@ -84,7 +84,7 @@ public final class FreeSpaceMonitor {
     private String describe(Measurement measurement) {
         return "the disk of node " + nodeId + " is full: " + measurement.freeBytes + " bytes are free in " + directory
                 + ", but the next segment of the log needs " + neededBytes
-                + "; free or add space there, or trim or remove logs, which frees whole segments within about ten seconds."
+                + "; free or add space there, or trim or remove logs, which frees space within about a minute."
                 + " Reads continue, and appends resume as soon as there is space";
     }
 

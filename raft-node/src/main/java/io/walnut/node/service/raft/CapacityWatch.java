@@ -75,8 +75,8 @@ public final class CapacityWatch implements AutoCloseable {
                         : "the disks of " + String.join(", ", disks.full()) + " are full, and a record needs space on "
                                 + disks.majority()
                                 + " of " + disks.voters()
-                                + " nodes; free or add space there, or trim or remove logs, which frees whole segments within about ten"
-                                + " seconds. Reads continue, and appends resume as soon as there is space");
+                                + " nodes; free or add space there, or trim or remove logs, which frees space within about a"
+                                + " minute. Reads continue, and appends resume as soon as there is space");
     }
 
     private void refuse(String why) {
