@@ -74,14 +74,6 @@ final class CommandHandler implements QueueConsumer.Handler {
     @Override
     public List<LogAppend> process(Job job)
             throws IOException, InterruptedException, RejectedJobException, ReturnedJobException {
-        List<LogAppend> results = run(job);
-        boolean _ = Thread.interrupted(); // the command has exited with 0, whatever has become of the processes that it
-        // left
-        return results;
-    }
-
-    private List<LogAppend> run(Job job)
-            throws IOException, InterruptedException, RejectedJobException, ReturnedJobException {
         try (JobFile file = options.jobFile ? JobFile.write(job) : null;
                 var command =
                         new RunningCommand(program, environment(job, file), job.value(), output(), options.killAfter)) {
