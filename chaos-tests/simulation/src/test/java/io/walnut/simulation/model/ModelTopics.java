@@ -252,11 +252,11 @@ public final class ModelTopics {
             raise(joined, inherits ? lowestEpoch(all.subList(0, number)) : entry(all.getFirst()).epoch);
             addCursors(entry(all.getFirst()), joined);
         }
-        // partitions.md: "its queues get the pause and the `--keep-unfinished` of the topic's."
+        // partitions.md: "its queues follow a pause of the topic, and get its `--keep-unfinished`."
         if (number > 0 && isDeclared(log) && model.version() >= StateVersion.KEPT_TOPIC_CURSORS) {
             entry(all.getFirst()).queues.forEach((queue, ofTopic) -> {
                 QueueSettings own = model.queues.settings(log, queue);
-                if (own.paused() != ofTopic.paused() || own.keepsUnfinished() != ofTopic.keepsUnfinished()) {
+                if (own.paused() != ofTopic.paused() || (ofTopic.keepsUnfinished() && !own.keepsUnfinished())) {
                     model.queues.configure(new QueueRequest.Configure(log.id, queue, own.withControlsOf(ofTopic), 0));
                 }
             });

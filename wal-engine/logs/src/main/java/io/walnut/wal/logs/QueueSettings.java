@@ -54,10 +54,16 @@ public record QueueSettings(
         this(lockMs, maxAttempts, backoffMs, delayMs, deadLetterLog, false, false);
     }
 
-    /** Returns these settings with the pause of others, and with their hold on retention. */
+    /** Returns these settings with the pause of others, and with their hold on retention if they have one. */
     public QueueSettings withControlsOf(QueueSettings other) {
         return new QueueSettings(
-                lockMs, maxAttempts, backoffMs, delayMs, deadLetterLog, other.paused, other.keepsUnfinished);
+                lockMs,
+                maxAttempts,
+                backoffMs,
+                delayMs,
+                deadLetterLog,
+                other.paused,
+                keepsUnfinished || other.keepsUnfinished);
     }
 
     /** Creates settings from the fields that commands and images store. */

@@ -162,6 +162,6 @@ class PublishingTest {
         apply(new Command.SoftDelete(4, new LogSeries("orders/2", last, 0), Command.ANY_OFFSET));
         apply(new Command.ConfigureTopicQueue(5, topic("orders"), "q", settings, List.of()));
         assertThat(apply(new Command.Undelete(last, "orders/2", false, false))).isInstanceOf(Result.Done.class);
-        assertThat(state.queues().settings(last, "q")).contains(settings);
+        assertThat(state.queues().settings(last, "q")).contains(new QueueSettings(30, 4, 5, 0, "", paused, true));
     }
 }
