@@ -90,7 +90,11 @@ final class WorkerResults {
                         || !condition.keyVersions().isEmpty()
                         || condition.endOffset() != AppendCondition.ANYWHERE
                         || condition.writerEpoch() != 0)
-                && results.stream().anyMatch(other -> !other.records().isEmpty())) {
+                && results.stream().anyMatch(other -> !other.records().isEmpty())
+                && results.stream()
+                        .noneMatch(other -> !other.records().isEmpty()
+                                && other.log().equals(empty.log())
+                                && other.condition().equals(condition))) {
             throw new NotJoinable(
                     "the handler returned an append to log '" + empty.log()
                             + "' with a condition, but without records; expected at least one, because the condition is not checked otherwise",

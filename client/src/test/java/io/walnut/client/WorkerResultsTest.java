@@ -33,6 +33,8 @@ class WorkerResultsTest {
             assertThatThrownBy(() -> WorkerResults.join(List.of(empty, to("mails")), 1))
                     .hasMessageContaining("without records");
             assertThat(WorkerResults.join(List.of(empty), 1)).isEmpty();
+            assertThat(WorkerResults.join(List.of(empty, to("accounts").onlyIf(condition)), 1))
+                    .hasSize(1);
         }
         assertThat(WorkerResults.join(List.of(LogAppend.to("accounts"), to("mails")), 1))
                 .hasSize(1);
