@@ -231,6 +231,14 @@ public final class QueueOperations {
             authorizeOtherPartitions(call, series);
             prepareDeadLetters(call, settings.deadLetterLog(), starts);
         }
+        if (leader.isFull()
+                && starts.stream().allMatch(each -> settings(each.log(), queue).equals(Optional.of(settings)))) {
+            // Programs declare their queues at each start, which must not use the space that a pause needs.
+            lookup.catchUp(call, "may not know the settings of queue '" + queue + "'");
+            if (starts.stream().allMatch(each -> settings(each.log(), queue).equals(Optional.of(settings)))) {
+                return statuses(starts.stream().map(LogOffset::log).toList(), queue);
+            }
+        }
         if (topic.isPresent()) {
             List<Long> offsets = ofTopic.isPresent()
                     ? List.of()
