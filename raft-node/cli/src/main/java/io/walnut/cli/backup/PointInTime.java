@@ -38,6 +38,11 @@ final class PointInTime {
         return laterMs != 0;
     }
 
+    /** Notes that the time has come, so that only a timestamp can show that a further command is from before it. */
+    void leaveOutWhatHasNoTime() {
+        leftOut = true;
+    }
+
     void add(long lsn, Command command) throws IOException {
         long commandMs = command instanceof Command.Rewind(long toMs) ? toMs : BackupEntries.timeMs(command);
         if (command instanceof Command.Rewind) {

@@ -194,34 +194,59 @@ public final class Restore implements AutoCloseable {
         int before =
                 (int) ids.stream().takeWhile(id -> !id.time().isAfter(time)).count();
         var point = new PointInTime(time, before == 0 ? -1 : ids.get(before - 1).index());
-        long lsn = point.index() + 1;
+        // A backup that seems to reach the time may be from a clock that was ahead. The next one then has the rewind.
+        long reachedMs = -1;
         try (BackupEntries entries = new BackupEntries(archive, scratch)) {
             for (int position = before; position < ids.size(); position++) {
-                Backup next = read(position);
-                try {
-                    for (; lsn <= ids.get(position).index(); lsn++) {
-                        Optional<ByteBuffer> command =
-                                EntryBytes.command(entries.read(next, lsn).payload());
-                        if (command.isPresent()) {
-                            point.add(lsn, BackupEntries.decode(command.get()));
-                        }
-                    }
-                } catch (BackupEntries.MissingEntryException e) {
-                    if (!point.isPassed()) {
-                        throw e;
-                    }
-                }
+                boolean confirms = reachedMs >= 0;
                 Instant made = ids.get(position).time();
-                // A later backup with an earlier time shows that the clock was ahead, and has the rewind.
-                if (ids.stream().skip(position + 1L).noneMatch(id -> id.time().isBefore(made))
-                        && (point.isPassed() || next.completeMs() >= time.toEpochMilli())) {
-                    point.requireCertain(
-                            Math.min(archive.clock().millis(), Math.max(made.toEpochMilli(), next.completeMs())));
-                    return point.index();
+                Backup next;
+                try {
+                    next = read(position);
+                    addEntries(point, entries, next, position);
+                } catch (OtherLineException | DamagedBackupException | BackupEntries.MissingEntryException e) {
+                    if (confirms) {
+                        break;
+                    }
+                    throw e;
+                }
+                boolean reaches = (point.isPassed() || next.completeMs() >= time.toEpochMilli())
+                        && ids.stream()
+                                .skip(position + 1L)
+                                .noneMatch(id -> id.time().isBefore(made));
+                reachedMs = reaches ? Math.max(made.toEpochMilli(), next.completeMs()) : -1;
+                if (reaches && confirms) {
+                    break;
+                }
+                if (reaches) {
+                    point.leaveOutWhatHasNoTime();
                 }
             }
         }
-        throw tooLate();
+        if (reachedMs < 0) {
+            throw tooLate();
+        }
+        point.requireCertain(Math.min(archive.clock().millis(), reachedMs));
+        return point.index();
+    }
+
+    private void addEntries(PointInTime point, BackupEntries entries, Backup backup, int position)
+            throws IOException, InterruptedException {
+        try {
+            for (long lsn = position == 0 ? 0 : ids.get(position - 1).index() + 1;
+                    lsn <= ids.get(position).index();
+                    lsn++) {
+                Optional<ByteBuffer> command =
+                        EntryBytes.command(entries.read(backup, lsn).payload());
+                if (command.isPresent()) {
+                    point.add(lsn, BackupEntries.decode(command.get()));
+                }
+            }
+        } catch (BackupEntries.MissingEntryException e) {
+            if (!point.isPassed()) {
+                throw e;
+            }
+        }
     }
 
     private IOException tooLate() {

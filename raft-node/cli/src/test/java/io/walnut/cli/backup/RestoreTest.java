@@ -307,8 +307,10 @@ class RestoreTest {
         }
     }
 
-    @Test
-    void aBackupFromAClockThatWasAheadDoesNotEndTheSearchForATime(@TempDir Path directory) throws Exception {
+    @ParameterizedTest
+    @CsvSource({"1", "86400"})
+    void aBackupFromAClockThatWasAheadDoesNotEndTheSearchForATime(long nextBackupSeconds, @TempDir Path directory)
+            throws Exception {
         List<Command> commands = List.of(
                 new Command.Upgrade(3),
                 new Command.Create(3_600_000, "ahead"),
@@ -318,7 +320,7 @@ class RestoreTest {
         backUp(commands.subList(0, 2), "complete", -1, directory, Instant.ofEpochMilli(3_600_000));
         DurableFiles.deleteTree(directory.resolve("wal"));
         DurableFiles.deleteTree(directory.resolve("links"));
-        Archive archive = backUp(commands, "complete", -1, directory);
+        Archive archive = backUp(commands, "complete", -1, directory, Instant.ofEpochSecond(nextBackupSeconds));
 
         try (Restore restore = new Restore(archive, archive.ids(), 0, Instant.ofEpochMilli(25))) {
             assertThat(restore.index(directory.resolve("scratch"))).isEqualTo(3);
