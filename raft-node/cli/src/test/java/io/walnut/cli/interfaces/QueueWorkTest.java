@@ -160,6 +160,14 @@ class QueueWorkTest {
     }
 
     @Test
+    void outputThatTheTimeLimitHasCutShortIsNotStored() throws Exception {
+        input("a");
+        work("--time-limit 1s", script("(sleep 600; printf late) & printf early,"));
+        assertThat(results()).isEmpty();
+        assertThat(errors()).containsExactly("the job has exceeded its time limit of 1000 ms");
+    }
+
+    @Test
     void aBackgroundProcessMayFinishTheOutputButDoesNotHoldUpTheJob() throws Exception {
         input("a");
         AllPorts.Run run = work("", script("sleep 600 & echo $! >daemon; (sleep 0.2; printf late) & printf early,"));
