@@ -62,7 +62,13 @@ public final class WalnutTemplate {
                 return walnut.appendAll(List.of(appends));
             } catch (WalnutException.IdempotencyConflict e) {
                 // The first call may have had to join them, and the key then stands for the joined append.
-                if (!repeats(appends, append -> List.of(append.log(), append.condition()))) {
+                if (!repeats(appends, LogAppend::log)) {
+                    throw e;
+                }
+                try {
+                    return appendJoined(appends);
+                } catch (IllegalArgumentException notJoinable) {
+                    e.addSuppressed(notJoinable);
                     throw e;
                 }
             } catch (WalnutException.InvalidRequest e) {

@@ -224,6 +224,8 @@ class HandlersTest {
                     .toArray(LogAppend[]::new);
             assertThat(template.appendAll(once)).noneMatch(Appended::duplicate);
             assertThat(template.appendAll(once)).allMatch(Appended::duplicate);
+            assertThat(template.appendAll(once[0], template.to("t-once", "b", "x")))
+                    .allMatch(Appended::duplicate);
 
             template.delete("t-paid", "ann");
             assertThat(template.get("t-paid", "ann", String.class)).isEmpty();
