@@ -168,7 +168,8 @@ public final class RestoreOperations {
                     throw ServiceException.refused("a new '" + target.name + "' would make '" + cursor.getKey()
                             + "' lose its offsets in the other partitions; choose another name with --as, and copy the records with"
                             + " 'walnut read NAME --output jsonl | walnut append " + target.name
-                            + " --format records'");
+                            + " --format records'. If that group is gone, remove its cursor from '"
+                            + topic.partition(number) + "'");
                 }
             }
         }
