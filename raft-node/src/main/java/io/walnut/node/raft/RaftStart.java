@@ -4,7 +4,6 @@ import com.google.common.base.Throwables;
 import io.walnut.node.raft.clock.ClusterClock;
 import io.walnut.node.raft.health.AccessFilePoll;
 import io.walnut.node.raft.health.AlarmWatch;
-import io.walnut.node.raft.health.BootstrapRisk;
 import io.walnut.node.raft.health.FreeSpaceMonitor;
 import io.walnut.node.raft.health.HealthMonitor;
 import io.walnut.node.raft.health.Leadership;

@@ -1,10 +1,9 @@
-package io.walnut.node.raft.health;
+package io.walnut.node.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.node.Node;
 import io.walnut.node.config.NodeConfig;
-import io.walnut.node.raft.RaftOptions;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;

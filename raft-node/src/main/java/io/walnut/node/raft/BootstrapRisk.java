@@ -1,7 +1,6 @@
-package io.walnut.node.raft.health;
+package io.walnut.node.raft;
 
 import com.google.common.net.InetAddresses;
-import io.walnut.node.raft.RaftOptions;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.util.function.LongSupplier;
@@ -11,7 +10,7 @@ import java.util.function.LongSupplier;
  * Only a member that was started with data can know that: the configuration of the first start must allow a bootstrap, and may have been
  * changed since. Thread-safe.
  */
-public final class BootstrapRisk {
+final class BootstrapRisk {
     /** Keeps the alarm from stopping a rolling restart that waits for all alarms to end. */
     private static final Duration GRACE = Duration.ofHours(1);
 
@@ -20,7 +19,7 @@ public final class BootstrapRisk {
     private final long startNanos;
 
     /** Must be called before the member creates its directory. */
-    public BootstrapRisk(RaftOptions options, LongSupplier nanoTime) {
+    BootstrapRisk(RaftOptions options, LongSupplier nanoTime) {
         this.misconfigured = !options.seeds().joins()
                 && options.peers().size() > 1
                 && options.peers().stream().anyMatch(peer -> peer.id().equals(options.nodeId()))
@@ -36,7 +35,7 @@ public final class BootstrapRisk {
                         && InetAddresses.forString(host).isLoopbackAddress());
     }
 
-    public boolean exists() {
+    boolean exists() {
         return misconfigured && nanoTime.getAsLong() - startNanos >= GRACE.toNanos();
     }
 }
