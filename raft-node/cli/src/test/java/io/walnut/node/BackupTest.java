@@ -474,6 +474,12 @@ class BackupTest {
                 run(0, "cluster", "clean", at);
             };
             fillAndTrim.run();
+            await("a new member needs a snapshot", () -> {
+                client.append("large", record("small"));
+                run(0, "cluster", "snapshot", at);
+                return Stream.of(1, 2)
+                        .allMatch(n -> three.metric(n, "walnut_wal_start_lsn").orElse(0) > 0);
+            });
             run(0, "backup", "create", backups, at, "--node=n3");
             long point = client.status().commitIndex() + 10;
             fillAndTrim.run();
