@@ -14,7 +14,6 @@ import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.protocol.v1.ClusterServiceGrpc;
 import io.walnut.protocol.v1.StatusRequest;
-import io.walnut.wal.logs.LogName;
 import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.Arrays;
@@ -199,10 +198,10 @@ final class LetterOrigins {
     }
 
     private boolean mayBeMovedCopy(String log, DeadLetter letter, StoredRecord stored) {
-        int partition = LogName.partitionNumber(log);
-        return (partition < 0 || partition == LogName.partitionNumber(letter.log()))
-                && hasKnownMove(log, letter, stored)
-                && mayBeLogOf(log, letter, stored);
+        String number = log.substring(log.lastIndexOf('/') + 1);
+        boolean isOtherPartition =
+                log.contains("/") && number.matches("[0-9]+") && !letter.log().endsWith("/" + number);
+        return !isOtherPartition && hasKnownMove(log, letter, stored) && mayBeLogOf(log, letter, stored);
     }
 
     private boolean hasKnownMove(String log, DeadLetter letter, StoredRecord stored) {
