@@ -226,7 +226,7 @@ public final class Restore implements AutoCloseable {
         if (reachedMs < 0) {
             throw tooLate();
         }
-        point.requireCertain(Math.min(archive.clock().millis(), reachedMs));
+        point.requireCertain(reachedMs);
         return point.index();
     }
 
