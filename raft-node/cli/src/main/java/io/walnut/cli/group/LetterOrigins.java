@@ -44,6 +44,7 @@ final class LetterOrigins {
     private final Map<String, LogDetails> confirmed = new HashMap<>();
     private final Set<String> queues = new HashSet<>();
     private final Map<String, Instant> created = new HashMap<>();
+    private final Map<String, Boolean> hidden = new HashMap<>();
     private final Map<String, Boolean> untouched = new HashMap<>();
     private final Map<String, Long> restoredEnds = new HashMap<>();
     private @Nullable Map<String, ConsumerGroups.Position> positions;
@@ -194,7 +195,20 @@ final class LetterOrigins {
         return !isReadByGroup(letter.log())
                 && Objects.requireNonNull(positions).keySet().stream()
                         .anyMatch(log -> mayBeMovedCopy(log, letter, stored)
-                                && hasRecord(log, letter, stored).orElse(true));
+                                && hasRecord(log, letter, stored)
+                                        .orElseGet(() -> !hidden.computeIfAbsent(letter.log(), this::isHidden)));
+    }
+
+    /** The group may well still read a log that the operator cannot see. */
+    private boolean isHidden(String log) {
+        try {
+            var _ = walnut.describe(log);
+            return false;
+        } catch (WalnutException.PermissionDenied e) {
+            return true;
+        } catch (WalnutException.LogNotFound | WalnutException.InvalidRequest e) {
+            return false;
+        }
     }
 
     private boolean mayBeMovedCopy(String log, DeadLetter letter, StoredRecord stored) {

@@ -40,6 +40,8 @@ class ReplayPermissionsTest {
                 rights:
                 - {who: "client:user", logs: "in-*", verbs: [read, consume]}
                 - {who: "client:user", logs: "dead-*", verbs: [append, create]}
+                - {who: "client:user", logs: "narrow-*", verbs: [read, consume]}
+                - {who: "client:user", logs: retries, verbs: [append]}
                 tokens:
                 - {who: "admin:root", sha256: "%s"}
                 - {who: "client:user", sha256: "%s"}
@@ -128,5 +130,17 @@ class ReplayPermissionsTest {
         rejectOne("in-second", "same", "dead-second");
         admin.command("group replay same dead-first");
         assertThat(end("in-first/0")).isEqualTo(2);
+    }
+
+    @Test
+    void aLogThatTheOperatorCannotSeeIsNotTakenForARenamedOne() throws Exception {
+        admin.java.createLog("retries");
+        admin.java.createLog("narrow-letters");
+        admin.java.createLog("unseen");
+        admin.java.commitCursor("unseen", "narrow", 0);
+        admin.java.append("narrow-letters", forgedLetter("unseen", "narrow"));
+        admin.java.commitCursor("retries", "narrow", 0);
+        user.command("group replay narrow narrow-letters --to retries");
+        assertThat(end("retries")).isOne();
     }
 }
