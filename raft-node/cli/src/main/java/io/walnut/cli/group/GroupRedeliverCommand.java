@@ -47,8 +47,9 @@ final class GroupRedeliverCommand extends LetterCommand {
         }
         passesOtherGroups = found.deadLetterLogs().contains(letters);
         var origins = new LetterOrigins(walnut, group, letters, named);
+        var moves = new GroupMoves(walnut, group);
         run(letterLogs(walnut).stream()
-                .map(log -> new Redelivery(walnut, origins, log))
+                .map(log -> new Redelivery(walnut, origins, moves, log))
                 .toList());
         if (needsWorkers && !dryRun && found.aliveMembers() == 0) {
             warn("no worker of this group is running; they get the records when they start");
@@ -62,12 +63,14 @@ final class GroupRedeliverCommand extends LetterCommand {
 
     private final class Redelivery extends Pass {
         private final LetterOrigins origins;
+        private final GroupMoves moves;
         private final Map<LogInfo, List<Long>> offsets = new HashMap<>();
         private int count;
 
-        Redelivery(Walnut walnut, LetterOrigins origins, LogDetails log) {
+        Redelivery(Walnut walnut, LetterOrigins origins, GroupMoves moves, LogDetails log) {
             super(walnut, log);
             this.origins = origins;
+            this.moves = moves;
         }
 
         @Override
@@ -86,7 +89,7 @@ final class GroupRedeliverCommand extends LetterCommand {
                         "append the letter's copy to another log with 'walnut group replay --to'",
                         "gone");
             }
-            if (origins.mayHaveProcessed(letter, stored)) {
+            if (moves.mayHaveProcessed(letter, stored)) {
                 if (isSuperseded(letter, stored, () -> true)) {
                     return;
                 }
@@ -103,7 +106,7 @@ final class GroupRedeliverCommand extends LetterCommand {
         /** A doubtful letter that {@code --before-time} leaves out may be skipped later. */
         @Override
         boolean replacesEarlierLetters(DeadLetter letter, StoredRecord stored) {
-            return isBeforeLimit(stored) || !origins.mayHaveProcessed(letter, stored);
+            return isBeforeLimit(stored) || !moves.mayHaveProcessed(letter, stored);
         }
 
         private BadLetterException inCompactedLog(DeadLetter letter, LogDetails origin) {

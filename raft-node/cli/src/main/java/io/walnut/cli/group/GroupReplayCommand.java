@@ -82,8 +82,9 @@ final class GroupReplayCommand extends LetterCommand {
             throw new BadInputException("--to names the dead-letter log itself; expected another log");
         }
         var origins = new LetterOrigins(walnut, group, letters, named);
+        var moves = new GroupMoves(walnut, group);
         run(logs.stream()
-                .map(log -> new LogReplay(walnut, origins, log, target))
+                .map(log -> new LogReplay(walnut, origins, moves, log, target))
                 .toList());
         if (doubtful > 0) {
             warn("letters from before the upgrade to 0.6.0, which could not be checked for a later seek: " + doubtful);
@@ -117,6 +118,7 @@ final class GroupReplayCommand extends LetterCommand {
 
     private final class LogReplay extends Pass {
         private final LetterOrigins origins;
+        private final GroupMoves moves;
         private final @Nullable PartitionedLog target;
         private final boolean compactedTarget;
         private final Map<String, Boolean> keepsHistory = new HashMap<>();
@@ -124,9 +126,15 @@ final class GroupReplayCommand extends LetterCommand {
         private final List<Original> pending = new ArrayList<>();
         private long pendingBytes;
 
-        LogReplay(Walnut walnut, LetterOrigins origins, LogDetails log, @Nullable PartitionedLog target) {
+        LogReplay(
+                Walnut walnut,
+                LetterOrigins origins,
+                GroupMoves moves,
+                LogDetails log,
+                @Nullable PartitionedLog target) {
             super(walnut, log);
             this.origins = origins;
+            this.moves = moves;
             this.target = target;
             this.compactedTarget = target != null
                     && walnut.details(target.logs().getFirst()).settings().compactByKey();
@@ -138,35 +146,16 @@ final class GroupReplayCommand extends LetterCommand {
             requireNoRepeatInHistory(original);
             requireValidDueTime(original.record);
             requireNoCopiedLetter(original);
-            if (origins.mayHaveProcessed(letter, stored)) {
-                if (origins.isFromCurrentLog(letter, stored)
-                        && hasLaterLetter(
-                                letter,
-                                stored,
-                                () -> !original.holder.equals(name) || origins.hasRecord(letter, stored))) {
+            boolean isInOrigin = !original.holder.equals(name);
+            if (moves.mayHaveProcessed(letter, stored)) {
+                if (moves.isFromCurrentLog(letter, stored)
+                        && hasLaterLetter(letter, stored, () -> isInOrigin || moves.hasRecord(letter, stored))) {
                     return;
                 }
-                // Earlier releases replayed all letters, so only a move that is known stops this one.
-                if (origins.wasMovedBack(letter, stored)) {
-                    if (target == null
-                            ? original.holder.equals(letter.log())
-                            : target.logs().stream().anyMatch(origins::isReadByGroup)
-                                    && origins.hasRecord(letter, stored)) {
-                        requirePassed(letter.log(), letter);
-                    }
-                    requireEvenIfProcessed();
-                } else if (origins.isFromCurrentLog(letter, stored)) {
-                    doubtful++;
-                }
+                checkMoveInOrigin(letter, stored, original);
             }
-            for (String log : target == null ? List.<String>of() : target.logs()) {
-                if (origins.wasMovedBackIn(log, letter, stored)) {
-                    requirePassed(log, letter);
-                    requireEvenIfProcessed();
-                }
-            }
-            if (target != null && origins.wasMovedBackElsewhere(letter, stored)) {
-                requireEvenIfProcessed();
+            if (target != null) {
+                checkMovesUnderOtherNames(letter, stored, target);
             }
             if (pending.size() == STEP_RECORDS || pendingBytes + original.sizeBytes() > STEP_BYTES) {
                 flush(stored.offset());
@@ -175,10 +164,40 @@ final class GroupReplayCommand extends LetterCommand {
             pendingBytes += original.sizeBytes();
         }
 
+        /** Earlier releases replayed all letters, so only a move that is known stops one. */
+        private void checkMoveInOrigin(DeadLetter letter, StoredRecord stored, Original original)
+                throws BadLetterException {
+            if (moves.wasMovedBack(letter, stored)) {
+                boolean mayGetBoth = target == null
+                        ? original.holder.equals(letter.log())
+                        : target.logs().stream().anyMatch(moves::isReadByGroup) && moves.hasRecord(letter, stored);
+                if (mayGetBoth) {
+                    requirePassed(letter.log(), letter);
+                }
+                requireEvenIfProcessed();
+            } else if (moves.isFromCurrentLog(letter, stored)) {
+                doubtful++;
+            }
+        }
+
+        /** The letter's log may have been undeleted or restored as the target, or as another log of the group. */
+        private void checkMovesUnderOtherNames(DeadLetter letter, StoredRecord stored, PartitionedLog destination)
+                throws BadLetterException {
+            for (String log : destination.logs()) {
+                if (moves.wasMovedBackIn(log, letter, stored)) {
+                    requirePassed(log, letter);
+                    requireEvenIfProcessed();
+                }
+            }
+            if (moves.wasMovedBackElsewhere(letter, stored)) {
+                requireEvenIfProcessed();
+            }
+        }
+
         /** A refused letter that {@code --before-time} leaves out may be skipped later. */
         @Override
         boolean replacesEarlierLetters(DeadLetter letter, StoredRecord stored) {
-            return isBeforeLimit(stored) || !origins.wasMovedBack(letter, stored);
+            return isBeforeLimit(stored) || !moves.wasMovedBack(letter, stored);
         }
 
         /** Earlier releases replayed any number of letters, so too many to compare are no reason to refuse. */
@@ -193,7 +212,7 @@ final class GroupReplayCommand extends LetterCommand {
         }
 
         private void requirePassed(String log, DeadLetter letter) throws BadLetterException {
-            if (origins.isAheadOfGroup(log, letter)) {
+            if (moves.isAheadOfGroup(log, letter)) {
                 throw new BadLetterException(
                         "the group has been moved back, and gets that record again from log '" + log + "'",
                         "a replay would give it a second copy",

@@ -278,13 +278,13 @@ abstract class LetterCommand extends ClientCommand {
             String letter = "the letter at offset " + offset + " of '" + name + "': "
                     + Printable.of(shortened(String.valueOf(reason.getMessage())));
             String advice = reason instanceof BadLetterException bad && bad.remedy != null ? bad.remedy : advice();
-            String decision = reason instanceof BadLetterException bad ? bad.decision : "";
-            if (advice != null && !(decision.isEmpty() ? skip : skippedReasons.contains(decision))) {
+            String skipReason = reason instanceof BadLetterException bad ? bad.skipReason : "";
+            if (advice != null && !(skipReason.isEmpty() ? skip : skippedReasons.contains(skipReason))) {
                 stopAt(offset);
                 throw new BadInputException("cannot " + verb + " " + letter + "; " + advice
-                        + (decision.isEmpty()
+                        + (skipReason.isEmpty()
                                 ? ""
-                                : ". To pass over such letters for good, add --skip-reason " + decision
+                                : ". To pass over such letters for good, add --skip-reason " + skipReason
                                         + "; with --dry-run, that lists them"));
             }
             warn((dryRun ? "would skip " : "skipping ") + letter);

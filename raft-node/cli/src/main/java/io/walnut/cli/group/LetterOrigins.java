@@ -1,9 +1,7 @@
 package io.walnut.cli.group;
 
 import io.walnut.cli.log.Partitions;
-import io.walnut.cli.log.RawDetails;
 import io.walnut.cli.output.BadInputException;
-import io.walnut.client.ConsumerGroups;
 import io.walnut.client.DeadLetter;
 import io.walnut.client.LogDetails;
 import io.walnut.client.LogReader;
@@ -15,16 +13,13 @@ import io.walnut.client.WalnutException;
 import io.walnut.protocol.v1.ClusterServiceGrpc;
 import io.walnut.protocol.v1.StatusRequest;
 import java.nio.ByteBuffer;
-import java.time.Instant;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,11 +38,6 @@ final class LetterOrigins {
     private final boolean unrestricted;
     private final Map<String, LogDetails> confirmed = new HashMap<>();
     private final Set<String> queues = new HashSet<>();
-    private final Map<String, Instant> created = new HashMap<>();
-    private final Map<String, Boolean> hidden = new HashMap<>();
-    private final Map<String, Boolean> untouched = new HashMap<>();
-    private final Map<String, Long> restoredEnds = new HashMap<>();
-    private @Nullable Map<String, ConsumerGroups.Position> positions;
 
     /** Says why one letter cannot be used. The message may quote the letter. */
     static final class BadLetterException extends Exception {
@@ -57,7 +47,7 @@ final class LetterOrigins {
         final @Nullable String remedy;
 
         /** The value of {@code --skip-reason} that passes over the letter, or empty if {@code --skip} does. */
-        final String decision;
+        final String skipReason;
 
         BadLetterException(String reason) {
             this(reason, null);
@@ -67,10 +57,10 @@ final class LetterOrigins {
             this(reason, remedy, "");
         }
 
-        BadLetterException(String reason, @Nullable String remedy, String decision) {
+        BadLetterException(String reason, @Nullable String remedy, String skipReason) {
             super(reason);
             this.remedy = remedy;
-            this.decision = decision;
+            this.skipReason = skipReason;
         }
     }
 
@@ -172,147 +162,6 @@ final class LetterOrigins {
         }
     }
 
-    /** Returns whether the group may have processed the record since its letter, because it has been moved back over it. */
-    boolean mayHaveProcessed(DeadLetter letter, StoredRecord stored) {
-        return rereads(letter.log(), letter, stored).findAny().isPresent();
-    }
-
-    /** Returns whether the group is known to have been moved back over the record since its letter, in its log or in a copy of that. */
-    boolean wasMovedBack(DeadLetter letter, StoredRecord stored) {
-        return hasKnownMove(letter.log(), letter, stored)
-                && (mayBeLogOf(letter.log(), letter, stored)
-                        || hasRecord(letter.log(), letter, stored).orElse(true));
-    }
-
-    /** The same for a log that has the letter's record under another name. */
-    boolean wasMovedBackIn(String log, DeadLetter letter, StoredRecord stored) {
-        return mayBeMovedCopy(log, letter, stored)
-                && hasRecord(log, letter, stored).orElse(false);
-    }
-
-    /** The same if the group has left the letter's log, which may then be any of its others under a new name. */
-    boolean wasMovedBackElsewhere(DeadLetter letter, StoredRecord stored) {
-        return !isReadByGroup(letter.log())
-                && Objects.requireNonNull(positions).keySet().stream()
-                        .anyMatch(log -> mayBeMovedCopy(log, letter, stored)
-                                && hasRecord(log, letter, stored)
-                                        .orElseGet(() -> !hidden.computeIfAbsent(letter.log(), this::isHidden)));
-    }
-
-    /** The group may well still read a log that the operator cannot see. */
-    private boolean isHidden(String log) {
-        try {
-            var _ = walnut.describe(log);
-            return false;
-        } catch (WalnutException.PermissionDenied e) {
-            return true;
-        } catch (WalnutException.LogNotFound | WalnutException.InvalidRequest e) {
-            return false;
-        }
-    }
-
-    private boolean mayBeMovedCopy(String log, DeadLetter letter, StoredRecord stored) {
-        String number = log.substring(log.lastIndexOf('/') + 1);
-        boolean isOtherPartition =
-                log.contains("/") && number.matches("[0-9]+") && !letter.log().endsWith("/" + number);
-        return !isOtherPartition && hasKnownMove(log, letter, stored) && mayBeLogOf(log, letter, stored);
-    }
-
-    private boolean hasKnownMove(String log, DeadLetter letter, StoredRecord stored) {
-        return rereads(log, letter, stored).anyMatch(reread -> !reread.assumed());
-    }
-
-    /** Returns whether a log is as old as the letter, or has got a record at the letter's offset from a backup. */
-    private boolean mayBeLogOf(String log, DeadLetter letter, StoredRecord stored) {
-        return !createdAt(log).isAfter(stored.timestamp())
-                || letter.offset()
-                        < restoredEnds.computeIfAbsent(
-                                log, name -> RawDetails.of(walnut, name).getRestoredEndOffset());
-    }
-
-    private Instant createdAt(String log) {
-        return created.computeIfAbsent(log, name -> walnut.describe(name).created());
-    }
-
-    boolean hasRecord(DeadLetter letter, StoredRecord stored) {
-        return hasRecord(letter.log(), letter, stored).orElse(false);
-    }
-
-    /** Empty if the log no longer has a record at that offset, or the operator may not read it. */
-    private Optional<Boolean> hasRecord(String log, DeadLetter letter, StoredRecord stored) {
-        try (LogReader reader = walnut.read(
-                log,
-                ReadOptions.from(Math.max(0, letter.offset()))
-                        .max(1)
-                        .skipTrimmed()
-                        .skipLost())) {
-            StoredRecord found = reader.next();
-            if (found != null && found.offset() == letter.offset()) {
-                return Optional.of(isCopy(stored, found));
-            }
-            return found != null || letter.offset() < walnut.describe(log).endOffset()
-                    ? Optional.empty()
-                    : Optional.of(false);
-        } catch (WalnutException.OffsetBeyondEnd e) {
-            return Optional.of(false);
-        } catch (WalnutException.PermissionDenied e) {
-            return Optional.empty();
-        }
-    }
-
-    private static boolean isCopy(StoredRecord letter, StoredRecord record) {
-        return Arrays.equals(record.value(), letter.value())
-                && Arrays.equals(record.key().orElse(null), letter.key().orElse(null))
-                && headers(record.record()).equals(headers(DeadLetter.original(letter)));
-    }
-
-    /** Returns whether the group is certain to get the letter's record from a log. A queue may have finished jobs behind its position. */
-    boolean isAheadOfGroup(String log, DeadLetter letter) {
-        return position(log)
-                .filter(at -> at.offset() <= letter.offset())
-                .filter(at -> untouched.computeIfAbsent(log, _ -> hasFinishedNothingAfter(at)))
-                .isPresent();
-    }
-
-    boolean isReadByGroup(String log) {
-        return position(log).isPresent();
-    }
-
-    private boolean hasFinishedNothingAfter(ConsumerGroups.Position at) {
-        try {
-            return walnut.queue(at.log(), group).describe().depth()
-                    >= walnut.describe(at.log()).endOffset() - at.offset();
-        } catch (WalnutException.QueueNotFound e) {
-            return true;
-        }
-    }
-
-    private Stream<ConsumerGroups.Reread> rereads(String log, DeadLetter letter, StoredRecord stored) {
-        return position(log).stream()
-                .flatMap(at -> at.rereads().stream())
-                .filter(reread -> reread.mayHaveProcessed(letter, stored.timestamp()));
-    }
-
-    private Optional<ConsumerGroups.Position> position(String log) {
-        if (positions == null) {
-            positions = new HashMap<>();
-            try {
-                for (ConsumerGroups.Position at :
-                        walnut.groups().describe(group).positions()) {
-                    positions.put(at.log(), at);
-                }
-            } catch (WalnutException.LogNotFound | WalnutException.PermissionDenied e) {
-                // A replay into another log needs neither the group nor its logs.
-            }
-        }
-        return Optional.ofNullable(positions.get(log));
-    }
-
-    /** Returns whether the log that a letter names already existed when the letter was written. The group must have a position there. */
-    boolean isFromCurrentLog(DeadLetter letter, StoredRecord stored) {
-        return !createdAt(letter.log()).isAfter(stored.timestamp());
-    }
-
     /** Returns the record that a letter names, or empty if it is gone or the operator may not read it. */
     Optional<StoredRecord> record(DeadLetter letter, StoredRecord stored) throws BadLetterException, BadInputException {
         LogDetails log = log(letter);
@@ -354,7 +203,7 @@ final class LetterOrigins {
         return Optional.of(source);
     }
 
-    private static List<Map.Entry<String, ByteBuffer>> headers(Record record) {
+    static List<Map.Entry<String, ByteBuffer>> headers(Record record) {
         return record.headers().stream()
                 .map(header -> Map.entry(header.name(), ByteBuffer.wrap(header.value())))
                 .toList();

@@ -104,6 +104,16 @@ class RedeliveryTest {
         }
     }
 
+    /** Gives the only record of a log a second letter. */
+    private void failAgain(String name) {
+        ports.cli("", "group seek " + name + " 0");
+        try (Worker _ = worker(name).deadLetters(name + ".dead", 1).startForEach((_, _) -> {
+            throw new IOException("a bug");
+        })) {
+            await(() -> walnut.describe(name + ".dead").endOffset() == 2);
+        }
+    }
+
     private static String redeliver(String name) {
         return "group redeliver " + name + " " + name + ".dead";
     }
@@ -691,12 +701,7 @@ class RedeliveryTest {
         ports.cli("", "log create forms.dead --max-record-bytes 1000");
         failAll("forms");
         ports.cli("", "log alter forms.dead --max-record-bytes 100000");
-        ports.cli("", "group seek forms 0");
-        try (Worker _ = worker("forms").deadLetters("forms.dead", 1).startForEach((_, _) -> {
-            throw new IOException("a bug");
-        })) {
-            await(() -> walnut.describe("forms.dead").endOffset() == 2);
-        }
+        failAgain("forms");
         assertThat(ports.cli("group replay forms forms.dead").path("replayed").asInt())
                 .isOne();
     }
@@ -721,12 +726,7 @@ class RedeliveryTest {
         create("only", LogSettings.KEEP_ALL, "x".repeat(3_000));
         failAll("only");
         ports.cli("", "log alter only.dead --max-record-bytes 1000");
-        ports.cli("", "group seek only 0");
-        try (Worker _ = worker("only").deadLetters("only.dead", 1).startForEach((_, _) -> {
-            throw new IOException("a bug");
-        })) {
-            await(() -> walnut.describe("only.dead").endOffset() == 2);
-        }
+        failAgain("only");
         walnut.createLog("only.retries");
         assertThat(ports.cli("group replay only only.dead --to only.retries --even-if-processed --dry-run")
                         .path("to_replay")

@@ -1,0 +1,180 @@
+package io.walnut.cli.group;
+
+import io.walnut.cli.log.RawDetails;
+import io.walnut.client.ConsumerGroups;
+import io.walnut.client.DeadLetter;
+import io.walnut.client.LogReader;
+import io.walnut.client.ReadOptions;
+import io.walnut.client.StoredRecord;
+import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
+import java.time.Instant;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Tells whether a group has been moved back over the record of a dead letter, and so may have processed that record since. */
+final class GroupMoves {
+    private final Walnut walnut;
+    private final String group;
+
+    // What the cluster has answered, by the name of the log.
+    private final Map<String, Instant> created = new HashMap<>();
+    private final Map<String, Boolean> hidden = new HashMap<>();
+    private final Map<String, Boolean> nothingFinished = new HashMap<>();
+    private final Map<String, Long> restoredEnds = new HashMap<>();
+    private @Nullable Map<String, ConsumerGroups.Position> positions;
+
+    GroupMoves(Walnut walnut, String group) {
+        this.walnut = walnut;
+        this.group = group;
+    }
+
+    /** Returns whether the group may have processed the record since its letter, because it has been moved back over it. */
+    boolean mayHaveProcessed(DeadLetter letter, StoredRecord stored) {
+        return rereads(letter.log(), letter, stored).findAny().isPresent();
+    }
+
+    /** Returns whether the group is known to have been moved back over the record since its letter, in its log or in a copy of that. */
+    boolean wasMovedBack(DeadLetter letter, StoredRecord stored) {
+        return hasKnownMove(letter.log(), letter, stored)
+                && (mayBeLogOf(letter.log(), letter, stored)
+                        || hasRecord(letter.log(), letter, stored).orElse(true));
+    }
+
+    /** Like {@link #wasMovedBack}, for a log that has the letter's record under another name. */
+    boolean wasMovedBackIn(String log, DeadLetter letter, StoredRecord stored) {
+        return mayBeMovedCopy(log, letter, stored)
+                && hasRecord(log, letter, stored).orElse(false);
+    }
+
+    /** Like {@link #wasMovedBack}, for a group that no longer reads the letter's log. Any of its logs may be that one under a new name. */
+    boolean wasMovedBackElsewhere(DeadLetter letter, StoredRecord stored) {
+        return !isReadByGroup(letter.log())
+                && positions().keySet().stream()
+                        .anyMatch(log -> mayBeMovedCopy(log, letter, stored)
+                                && hasRecord(log, letter, stored)
+                                        .orElseGet(() -> !hidden.computeIfAbsent(letter.log(), this::isHidden)));
+    }
+
+    /** The group may well still read a log that the operator cannot see. */
+    private boolean isHidden(String log) {
+        try {
+            var _ = walnut.describe(log);
+            return false;
+        } catch (WalnutException.PermissionDenied e) {
+            return true;
+        } catch (WalnutException.LogNotFound | WalnutException.InvalidRequest e) {
+            return false;
+        }
+    }
+
+    private boolean mayBeMovedCopy(String log, DeadLetter letter, StoredRecord stored) {
+        String number = log.substring(log.lastIndexOf('/') + 1);
+        boolean isOtherPartition =
+                log.contains("/") && number.matches("[0-9]+") && !letter.log().endsWith("/" + number);
+        return !isOtherPartition && hasKnownMove(log, letter, stored) && mayBeLogOf(log, letter, stored);
+    }
+
+    private boolean hasKnownMove(String log, DeadLetter letter, StoredRecord stored) {
+        return rereads(log, letter, stored).anyMatch(reread -> !reread.assumed());
+    }
+
+    /** Returns whether a log is as old as the letter, or has got a record at the letter's offset from a backup. */
+    private boolean mayBeLogOf(String log, DeadLetter letter, StoredRecord stored) {
+        return !createdAt(log).isAfter(stored.timestamp())
+                || letter.offset()
+                        < restoredEnds.computeIfAbsent(
+                                log, name -> RawDetails.of(walnut, name).getRestoredEndOffset());
+    }
+
+    private Instant createdAt(String log) {
+        return created.computeIfAbsent(log, name -> walnut.describe(name).created());
+    }
+
+    boolean hasRecord(DeadLetter letter, StoredRecord stored) {
+        return hasRecord(letter.log(), letter, stored).orElse(false);
+    }
+
+    /** Empty if the log no longer has a record at that offset, or the operator may not read it. */
+    private Optional<Boolean> hasRecord(String log, DeadLetter letter, StoredRecord stored) {
+        try (LogReader reader = walnut.read(
+                log,
+                ReadOptions.from(Math.max(0, letter.offset()))
+                        .max(1)
+                        .skipTrimmed()
+                        .skipLost())) {
+            StoredRecord found = reader.next();
+            if (found != null && found.offset() == letter.offset()) {
+                return Optional.of(isCopy(stored, found));
+            }
+            return found != null || letter.offset() < walnut.describe(log).endOffset()
+                    ? Optional.empty()
+                    : Optional.of(false);
+        } catch (WalnutException.OffsetBeyondEnd e) {
+            return Optional.of(false);
+        } catch (WalnutException.PermissionDenied e) {
+            return Optional.empty();
+        }
+    }
+
+    private static boolean isCopy(StoredRecord letter, StoredRecord record) {
+        return Arrays.equals(record.value(), letter.value())
+                && Arrays.equals(record.key().orElse(null), letter.key().orElse(null))
+                && LetterOrigins.headers(record.record()).equals(LetterOrigins.headers(DeadLetter.original(letter)));
+    }
+
+    /** Returns whether the group is certain to get the letter's record from a log. A queue may have finished jobs behind its position. */
+    boolean isAheadOfGroup(String log, DeadLetter letter) {
+        return position(log)
+                .filter(at -> at.offset() <= letter.offset())
+                .filter(at -> nothingFinished.computeIfAbsent(log, _ -> hasFinishedNothingAfter(at)))
+                .isPresent();
+    }
+
+    boolean isReadByGroup(String log) {
+        return position(log).isPresent();
+    }
+
+    private boolean hasFinishedNothingAfter(ConsumerGroups.Position at) {
+        try {
+            return walnut.queue(at.log(), group).describe().depth()
+                    >= walnut.describe(at.log()).endOffset() - at.offset();
+        } catch (WalnutException.QueueNotFound e) {
+            return true;
+        }
+    }
+
+    private Stream<ConsumerGroups.Reread> rereads(String log, DeadLetter letter, StoredRecord stored) {
+        return position(log).stream()
+                .flatMap(at -> at.rereads().stream())
+                .filter(reread -> reread.mayHaveProcessed(letter, stored.timestamp()));
+    }
+
+    private Optional<ConsumerGroups.Position> position(String log) {
+        return Optional.ofNullable(positions().get(log));
+    }
+
+    private Map<String, ConsumerGroups.Position> positions() {
+        if (positions == null) {
+            positions = new HashMap<>();
+            try {
+                for (ConsumerGroups.Position at :
+                        walnut.groups().describe(group).positions()) {
+                    positions.put(at.log(), at);
+                }
+            } catch (WalnutException.LogNotFound | WalnutException.PermissionDenied e) {
+                // A replay into another log needs neither the group nor its logs.
+            }
+        }
+        return positions;
+    }
+
+    /** Returns whether the log that a letter names already existed when the letter was written. The group must have a position there. */
+    boolean isFromCurrentLog(DeadLetter letter, StoredRecord stored) {
+        return !createdAt(letter.log()).isAfter(stored.timestamp());
+    }
+}
