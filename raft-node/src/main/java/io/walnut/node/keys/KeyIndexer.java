@@ -133,8 +133,7 @@ final class KeyIndexer implements LogStateMachine.Listener {
         boolean more = false;
         boolean moreLocal = false;
         boolean archiveFails = false;
-        // A store that hangs must not hold up the logs that do not need it. The others take turns at being the first to
-        // try it.
+        // Local logs go first, so that a hanging store does not hold them up. Archived logs that have failed go last.
         Map<Boolean, List<Long>> byArchive = changed.stream().collect(Collectors.partitioningBy(this::isArchived));
         List<Long> archived = new ArrayList<>(byArchive.getOrDefault(true, List.of()));
         archived.sort(Comparator.comparing(logId -> failedAtStep.getOrDefault(logId, 0L)));

@@ -33,6 +33,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.server.RaftServer;
@@ -52,6 +53,7 @@ public final class RaftGroupStorage implements StateStorage {
     private static final Logger LOG = LoggerFactory.getLogger(RaftGroupStorage.class);
 
     private final ReplicatedState state;
+    private final Predicate<ByteBuffer> hasTime; // created once, because every applied entry needs it
     private final Path directory;
     private final SharedEntries sharedEntries =
             new SharedEntries(Runtime.getRuntime().maxMemory() / 48);
@@ -94,6 +96,7 @@ public final class RaftGroupStorage implements StateStorage {
             CheckedConsumer<RaftServer.Division, IOException> onLogInstalled) {
         this.opener = opener;
         this.state = state;
+        this.hasTime = state::hasTime;
         this.directory = directory;
         this.walOptions = walOptions;
         this.applied = applied;
@@ -256,7 +259,7 @@ public final class RaftGroupStorage implements StateStorage {
 
     @Override
     public void recordCommand(long term, long index, ByteBuffer command) {
-        terms.fingerprints.applied(term, index, command, state::hasTime);
+        terms.fingerprints.applied(term, index, command, hasTime);
     }
 
     /** A failure must not prevent a snapshot, which may be needed to free space. The maintenance thread retries and reports it. */

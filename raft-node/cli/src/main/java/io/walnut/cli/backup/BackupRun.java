@@ -295,12 +295,13 @@ final class BackupRun implements AutoCloseable {
     }
 
     private void requireSameHistory(BackupSource snapshot, String history) throws IOException {
-        foreign = last != null && !(last.cluster().equals(snapshot.cluster()) && last.precedes(history));
         if (last != null && !last.cluster().equals(snapshot.cluster())) {
+            foreign = true;
             throw new IOException(archive.location() + " has backups of cluster " + last.cluster() + ", not of "
                     + snapshot.cluster() + "; give each cluster a location of its own");
         }
         if (last != null && !last.precedes(history)) {
+            foreign = true;
             throw new IOException(archive.location() + " has backups of another cluster with the id " + last.cluster()
                     + "; give each cluster a location of its own");
         }

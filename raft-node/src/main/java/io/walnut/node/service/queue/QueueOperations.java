@@ -231,11 +231,10 @@ public final class QueueOperations {
             authorizeOtherPartitions(call, series);
             prepareDeadLetters(call, settings.deadLetterLog(), starts);
         }
-        if (leader.isFull()
-                && starts.stream().allMatch(each -> settings(each.log(), queue).equals(Optional.of(settings)))) {
+        if (leader.isFull() && allHave(starts, queue, settings)) {
             // Programs declare their queues at each start, which must not use the space that a pause needs.
             lookup.catchUp(call, "may not know the settings of queue '" + queue + "'");
-            if (starts.stream().allMatch(each -> settings(each.log(), queue).equals(Optional.of(settings)))) {
+            if (allHave(starts, queue, settings)) {
                 return statuses(starts.stream().map(LogOffset::log).toList(), queue);
             }
         }
@@ -256,6 +255,10 @@ public final class QueueOperations {
                             .toList());
         }
         return statuses(starts.stream().map(LogOffset::log).toList(), queue);
+    }
+
+    private boolean allHave(List<LogOffset> logs, String queue, QueueSettings wanted) {
+        return logs.stream().allMatch(each -> settings(each.log(), queue).equals(Optional.of(wanted)));
     }
 
     /**

@@ -28,7 +28,7 @@ public final class FreeSpaceGuard {
     /** The same for the settings of queues. They have a reserve of their own, so that a queue can be paused after consumers have used theirs. */
     private final AtomicLong settingsUsedBytes = new AtomicLong();
 
-    private final AtomicLong refusedCommands = new AtomicLong();
+    private final AtomicLong refusals = new AtomicLong();
 
     /** @param ownDiskFull returns a message while this node's disk is full */
     FreeSpaceGuard(Supplier<Optional<String>> ownDiskFull, long segmentBytes) {
@@ -47,8 +47,8 @@ public final class FreeSpaceGuard {
     }
 
     /** Returns how many commands have been refused, apart from plain appends. */
-    long refusedCommands() {
-        return refusedCommands.get();
+    long refusals() {
+        return refusals.get();
     }
 
     /** Throws if the disks are full. */
@@ -72,7 +72,7 @@ public final class FreeSpaceGuard {
             check();
         } catch (ServiceException full) {
             if (!isAcceptedWhileFull(command)) {
-                refusedCommands.incrementAndGet();
+                refusals.incrementAndGet();
                 throw full;
             }
         }
@@ -108,11 +108,15 @@ public final class FreeSpaceGuard {
     }
 
     private boolean take(AtomicLong usedBytes, Command command) {
-        return usedBytes.addAndGet(command.encode().remaining() + ENTRY_PADDING_BYTES) <= reserveBytes;
+        return take(usedBytes, command.encode().remaining());
+    }
+
+    private boolean take(AtomicLong usedBytes, long bytes) {
+        return usedBytes.addAndGet(bytes + ENTRY_PADDING_BYTES) <= reserveBytes;
     }
 
     /** Counts an entry against the reserve for full disks, and returns whether it fits. */
     boolean takeFromReserve(long bytes) {
-        return reserveUsedBytes.addAndGet(bytes + ENTRY_PADDING_BYTES) <= reserveBytes;
+        return take(reserveUsedBytes, bytes);
     }
 }

@@ -74,7 +74,7 @@ public final class LockRenewal {
     /** The future says whether the renewal has succeeded. */
     private synchronized CompletableFuture<Boolean> current(long nowMs) {
         long gapMs = lastStepMs == NO_STEP ? 0 : nowMs - lastStepMs;
-        long refused = freeSpace.refusedCommands();
+        long refused = freeSpace.refusals();
         boolean wasFull = refused != refusedAtRenewal && !freeSpace.isFull();
         refusedAtRenewal = wasFull ? refused : refusedAtRenewal;
         if (wasFull || gapMs > PAUSE_MS || raft.term() != renewalTerm || !renewal.getNow(true)) {
