@@ -23,7 +23,6 @@ final class GroupMoves {
 
     // What the cluster has answered, by the name of the log.
     private final Map<String, Instant> created = new HashMap<>();
-    private final Map<String, Boolean> hidden = new HashMap<>();
     private final Map<String, Boolean> nothingFinished = new HashMap<>();
     private final Map<String, Long> restoredEnds = new HashMap<>();
     private @Nullable Map<String, ConsumerGroups.Position> positions;
@@ -56,12 +55,11 @@ final class GroupMoves {
         return !isReadByGroup(letter.log())
                 && positions().keySet().stream()
                         .anyMatch(log -> mayBeMovedCopy(log, letter, stored)
-                                && hasRecord(log, letter, stored)
-                                        .orElseGet(() -> !hidden.computeIfAbsent(letter.log(), this::isHidden)));
+                                && hasRecord(log, letter, stored).orElse(true));
     }
 
-    /** The group may well still read a log that the operator cannot see. */
-    private boolean isHidden(String log) {
+    /** Returns whether the operator has no right to the name. The cluster then does not say whether such a log exists. */
+    boolean isHidden(String log) {
         try {
             var _ = walnut.describe(log);
             return false;

@@ -190,6 +190,13 @@ final class GroupReplayCommand extends LetterCommand {
                 }
             }
             if (moves.wasMovedBackElsewhere(letter, stored)) {
+                if (!evenIfProcessed && moves.isHidden(letter.log())) {
+                    throw new BadLetterException(
+                            "the group may have processed that record since, if log '" + letter.log()
+                                    + "', which you may not read, has been renamed",
+                            "run the command with the right 'read' on that log, or add --even-if-processed if the group has not processed the record",
+                            "processed");
+                }
                 requireEvenIfProcessed();
             }
         }

@@ -133,14 +133,18 @@ class ReplayPermissionsTest {
     }
 
     @Test
-    void aLogThatTheOperatorCannotSeeIsNotTakenForARenamedOne() throws Exception {
+    void aLogThatTheOperatorCannotSeeMayHaveBeenRenamed() throws Exception {
         admin.java.createLog("retries");
         admin.java.createLog("narrow-letters");
         admin.java.createLog("unseen");
         admin.java.commitCursor("unseen", "narrow", 0);
         admin.java.append("narrow-letters", forgedLetter("unseen", "narrow"));
         admin.java.commitCursor("retries", "narrow", 0);
-        user.command("group replay narrow narrow-letters --to retries");
+        assertThatThrownBy(() -> user.command("group replay narrow narrow-letters --to retries"))
+                .hasMessageContainingAll("'unseen'", "the right 'read'", "--even-if-processed");
+        assertThat(end("retries")).isZero();
+
+        user.command("group replay narrow narrow-letters --to retries --even-if-processed");
         assertThat(end("retries")).isOne();
     }
 }
