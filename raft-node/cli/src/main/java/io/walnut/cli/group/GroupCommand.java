@@ -17,12 +17,14 @@ import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.text.Printable;
 import io.walnut.text.ShellWord;
+import io.walnut.wal.logs.LogName;
 import java.io.IOException;
 import java.time.temporal.ChronoUnit;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -331,6 +333,10 @@ public final class GroupCommand implements Runnable {
             if (KAFKA_PREFIXES.stream().anyMatch(name::startsWith)) {
                 throw new BadInputException("only Kafka's clients can create the group '" + Printable.of(name)
                         + "'; set its offsets with them, or start one of its consumers first");
+            }
+            Optional<String> problem = LogName.problem(name);
+            if (problem.isPresent()) {
+                throw new BadInputException(problem.get().replaceFirst("^log", "group"));
             }
             Map<String, Long> offsets = logs.offsets(to);
             if (offsets.size() == 1) { // otherwise the cluster has chosen them
