@@ -12,8 +12,6 @@ import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
-import io.walnut.node.config.NodeConfig;
-import io.walnut.node.net.FreePorts;
 import io.walnut.protocol.admin.v1.FinalizeUpgradeRequest;
 import io.walnut.protocol.admin.v1.GetUpgradeStatusRequest;
 import io.walnut.protocol.admin.v1.PostponeUpgradeRequest;
@@ -21,18 +19,14 @@ import io.walnut.protocol.admin.v1.UpgradeServiceGrpc;
 import io.walnut.protocol.admin.v1.UpgradeStatus;
 import io.walnut.wal.logs.StateVersion;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
-import java.util.zip.ZipEntry;
-import java.util.zip.ZipInputStream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -43,25 +37,11 @@ import org.junit.jupiter.api.io.TempDir;
  * snapshot. Their keys are k0, k1 and k2 in turn, except that v5 has a key of its own.
  */
 class UpgradeTest {
-    @TempDir
-    Path directory = Path.of(".");
-
-    private final List<Integer> ports = FreePorts.onLoopback(3);
-
-    UpgradeTest() throws IOException {}
+    private GoldenNode golden;
 
     @BeforeEach
-    void unpack() throws IOException {
-        try (var zip =
-                new ZipInputStream(Objects.requireNonNull(getClass().getResourceAsStream("/golden/node-0.1.0.zip")))) {
-            for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
-                if (entry.isDirectory()) {
-                    Files.createDirectories(directory.resolve(entry.getName()));
-                } else {
-                    Files.copy(zip, directory.resolve(entry.getName()));
-                }
-            }
-        }
+    void unpack(@TempDir Path directory) throws IOException {
+        golden = new GoldenNode(directory);
     }
 
     @Test
@@ -134,7 +114,7 @@ class UpgradeTest {
             assertThatThrownBy(() -> postpone(walnut, Duration.ofDays(366))).hasMessageContaining("365d");
             dueMs = postpone(walnut, Duration.ofDays(7)).getPostponedUntilMs();
         }
-        try (Node _ = start(Map.of("WALNUT_UPGRADE_FINALIZE_AFTER", "1s"));
+        try (Node _ = golden.start(Map.of("WALNUT_UPGRADE_FINALIZE_AFTER", "1s"));
                 Walnut walnut = connect()) {
             assertThat(status(walnut).getSwitchAtMs()).isEqualTo(dueMs);
             assertThat(status(walnut).getStateVersion()).isEqualTo(2);
@@ -149,7 +129,7 @@ class UpgradeTest {
 
     @Test
     void indexFilesSwitchTheStateNoFurtherThanTheyNeedAndAnOperatorFinalizesTheUpgrade() throws Exception {
-        try (Node _ = start(Map.of("WALNUT_INDEX_HEAP_BATCHES", "10"));
+        try (Node _ = golden.start(Map.of("WALNUT_INDEX_HEAP_BATCHES", "10"));
                 Walnut walnut = connect()) {
             await("version 2", () -> status(walnut).getStateVersion() == 2);
             for (int i = 0; i < 40; i++) {
@@ -180,36 +160,11 @@ class UpgradeTest {
     }
 
     private Walnut connect() {
-        return Walnut.connect("127.0.0.1:" + ports.get(1));
+        return golden.client().build();
     }
 
     private Node start() throws Exception {
-        return start(Map.of());
-    }
-
-    private Node start(Map<String, String> environment) throws Exception {
-        Map<String, String> settings = Map.of(
-                "node.id",
-                "n1",
-                "node.data-dir",
-                directory.toString(),
-                "node.bind-host",
-                "127.0.0.1",
-                "cluster.id",
-                "test",
-                "cluster.peers",
-                "n1=127.0.0.1:%d:%d".formatted(ports.get(0), ports.get(1)),
-                "client.port",
-                ports.get(1).toString(),
-                "http.port",
-                ports.get(2).toString(),
-                "wal.segment-size",
-                "16MiB",
-                "snapshot.every",
-                "1s");
-        return Node.start(NodeConfig.load(null, environment, settings), failure -> {
-            throw new AssertionError(failure);
-        });
+        return golden.start(Map.of());
     }
 
     private static List<String> values(Walnut walnut) {

@@ -8,6 +8,9 @@ import io.walnut.client.ReadOptions;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
+import io.walnut.protocol.v1.ClusterServiceGrpc;
+import io.walnut.protocol.v1.StatusRequest;
+import io.walnut.wal.logs.StateVersion;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -20,6 +23,8 @@ import org.jspecify.annotations.Nullable;
 final class GroupMoves {
     private final Walnut walnut;
     private final String group;
+    private final boolean hidesLogs;
+    private final boolean areStored;
 
     // What the cluster has answered, by the name of the log.
     private final Map<String, Instant> created = new HashMap<>();
@@ -30,6 +35,10 @@ final class GroupMoves {
     GroupMoves(Walnut walnut, String group) {
         this.walnut = walnut;
         this.group = group;
+        this.hidesLogs = walnut.admin()
+                .call(ClusterServiceGrpc.getStatusMethod(), StatusRequest.getDefaultInstance())
+                .getHidesLogs();
+        this.areStored = walnut.hasStateVersion(StateVersion.REDELIVERIES);
     }
 
     /** Returns whether the group may have processed the record since its letter, because it has been moved back over it. */
@@ -52,22 +61,25 @@ final class GroupMoves {
 
     /** Like {@link #wasMovedBack}, for a group that no longer reads the letter's log. Any of its logs may be that one under a new name. */
     boolean wasMovedBackElsewhere(DeadLetter letter, StoredRecord stored) {
-        return !isReadByGroup(letter.log())
+        return !readsLogOf(letter, stored)
                 && positions().keySet().stream()
+                        .filter(log -> !log.equals(letter.log()))
                         .anyMatch(log -> mayBeMovedCopy(log, letter, stored)
                                 && hasRecord(log, letter, stored).orElse(true));
     }
 
-    /** Returns whether the operator has no right to the name. The cluster then does not say whether such a log exists. */
-    boolean isHidden(String log) {
-        try {
-            var _ = walnut.describe(log);
-            return false;
-        } catch (WalnutException.PermissionDenied e) {
-            return true;
-        } catch (WalnutException.LogNotFound | WalnutException.InvalidRequest e) {
-            return false;
-        }
+    /** Returns whether the group may read the letter's log under a name that the operator cannot see, so that its moves are not listed. */
+    boolean mayHaveHiddenMoves(DeadLetter letter, StoredRecord stored) {
+        return hidesLogs && !readsLogOf(letter, stored);
+    }
+
+    /** Returns whether the cluster stores moves at all, which it does once the upgrade to 0.6.0 is finalized. */
+    boolean areStored() {
+        return areStored;
+    }
+
+    private boolean readsLogOf(DeadLetter letter, StoredRecord stored) {
+        return isReadByGroup(letter.log()) && isFromCurrentLog(letter, stored);
     }
 
     private boolean mayBeMovedCopy(String log, DeadLetter letter, StoredRecord stored) {

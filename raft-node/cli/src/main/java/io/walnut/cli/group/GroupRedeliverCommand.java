@@ -48,6 +48,10 @@ final class GroupRedeliverCommand extends LetterCommand {
         passesOtherGroups = found.deadLetterLogs().contains(letters);
         var origins = new LetterOrigins(walnut, group, letters, named);
         var moves = new GroupMoves(walnut, group);
+        if (dryRun && !moves.areStored()) {
+            throw new BadInputException(
+                    "the upgrade to 0.6.0 is not finalized, so the cluster would refuse a redelivery; see 'walnut upgrade finalize'");
+        }
         run(letterLogs(walnut).stream()
                 .map(log -> new Redelivery(walnut, origins, moves, log))
                 .toList());

@@ -153,6 +153,8 @@ final class GroupReplayCommand extends LetterCommand {
                     return;
                 }
                 checkMoveInOrigin(letter, stored, original);
+            } else if (!moves.areStored()) {
+                checkLetterFromBeforeUpgrade();
             }
             if (target != null) {
                 checkMovesUnderOtherNames(letter, stored, target);
@@ -164,7 +166,6 @@ final class GroupReplayCommand extends LetterCommand {
             pendingBytes += original.sizeBytes();
         }
 
-        /** Earlier releases replayed all letters, so only a move that is known stops one. */
         private void checkMoveInOrigin(DeadLetter letter, StoredRecord stored, Original original)
                 throws BadLetterException {
             if (moves.wasMovedBack(letter, stored)) {
@@ -176,6 +177,15 @@ final class GroupReplayCommand extends LetterCommand {
                 }
                 requireEvenIfProcessed();
             } else if (moves.isFromCurrentLog(letter, stored)) {
+                checkLetterFromBeforeUpgrade();
+            }
+        }
+
+        /** Nothing shows whether the group was moved back then. A person must decide; a program keeps the effect of earlier releases. */
+        private void checkLetterFromBeforeUpgrade() throws BadLetterException {
+            if (terminal.interactive()) {
+                requireEvenIfProcessed();
+            } else {
                 doubtful++;
             }
         }
@@ -190,14 +200,14 @@ final class GroupReplayCommand extends LetterCommand {
                 }
             }
             if (moves.wasMovedBackElsewhere(letter, stored)) {
-                if (!evenIfProcessed && moves.isHidden(letter.log())) {
-                    throw new BadLetterException(
-                            "the group may have processed that record since, if log '" + letter.log()
-                                    + "', which you may not read, has been renamed",
-                            "run the command with the right 'read' on that log, or add --even-if-processed if the group has not processed the record",
-                            "processed");
-                }
                 requireEvenIfProcessed();
+            }
+            if (!evenIfProcessed && moves.mayHaveHiddenMoves(letter, stored)) {
+                throw new BadLetterException(
+                        "the group may have processed that record since, in a log that you may not see",
+                        "run the command with the right 'read' on log '" + letter.log()
+                                + "', or on all logs if the group no longer reads that one, or add --even-if-processed if the group has not processed the record",
+                        "processed");
             }
         }
 

@@ -133,18 +133,26 @@ class ReplayPermissionsTest {
     }
 
     @Test
-    void aLogThatTheOperatorCannotSeeMayHaveBeenRenamed() throws Exception {
+    void aMoveInALogThatTheOperatorCannotSeeNeedsADecision() throws Exception {
         admin.java.createLog("retries");
         admin.java.createLog("narrow-letters");
-        admin.java.createLog("unseen");
-        admin.java.commitCursor("unseen", "narrow", 0);
-        admin.java.append("narrow-letters", forgedLetter("unseen", "narrow"));
-        admin.java.commitCursor("retries", "narrow", 0);
-        assertThatThrownBy(() -> user.command("group replay narrow narrow-letters --to retries"))
-                .hasMessageContainingAll("'unseen'", "the right 'read'", "--even-if-processed");
+        for (String origin : List.of("unseen", "narrow-gone")) {
+            admin.java.append("narrow-letters", forgedLetter(origin, origin));
+            assertThatThrownBy(() -> user.command("group replay " + origin + " narrow-letters --to retries"))
+                    .hasMessageContainingAll("'" + origin + "'", "the right 'read'", "--even-if-processed");
+            assertThat(admin.command("group replay " + origin + " narrow-letters --to retries --dry-run"))
+                    .contains("retries=1");
+        }
         assertThat(end("retries")).isZero();
 
-        user.command("group replay narrow narrow-letters --to retries --even-if-processed");
+        user.command("group replay unseen narrow-letters --to retries --even-if-processed");
         assertThat(end("retries")).isOne();
+
+        admin.java.createLog("narrow-seen");
+        admin.java.commitCursor("narrow-seen", "seen", 0);
+        Thread.sleep(5); // a move in the letter's millisecond may have come after it
+        admin.java.append("narrow-letters", forgedLetter("narrow-seen", "seen"));
+        user.command("group replay seen narrow-letters --to retries");
+        assertThat(end("retries")).isEqualTo(2);
     }
 }

@@ -670,6 +670,30 @@ class RedeliveryTest {
     }
 
     @Test
+    void aSuccessorDoesNotHideTheSeekInARenamedLog() throws Exception {
+        create("succeeded", LogSettings.KEEP_ALL, "poison");
+        failAll("succeeded");
+        walnut.delete("succeeded");
+        ports.cli("", "log undelete succeeded --as succeeded.old");
+        ports.cli("", "group seek succeeded 0");
+        create("succeeded", LogSettings.KEEP_ALL, "other");
+        walnut.commitCursor("succeeded", "succeeded", 1);
+        walnut.createLog("succeeded.retries");
+        assertThat(ports.run("", "group replay succeeded succeeded.dead --to succeeded.retries")
+                        .err())
+                .contains("may have processed that record");
+        assertThat(values("succeeded.retries")).isEmpty();
+    }
+
+    @Test
+    void aDryRunRefusesTheNameOfAGroupThatCannotBeCreated() {
+        walnut.createLog("named");
+        assertThat(ports.run("", "group seek a*b start --create --log named --dry-run")
+                        .err())
+                .contains("group name");
+    }
+
+    @Test
     void aReplayPutsNoLetterIntoTheDeadLetterLogOfAnotherGroup() throws Exception {
         create("inner", LogSettings.KEEP_ALL, "poison");
         failAll("inner");

@@ -1,0 +1,71 @@
+package io.walnut.cli.interfaces;
+
+import static io.walnut.testing.Await.await;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.walnut.cli.WalnutCli;
+import io.walnut.cli.output.Terminal;
+import io.walnut.client.Record;
+import io.walnut.client.Walnut;
+import io.walnut.client.Worker;
+import io.walnut.node.GoldenNode;
+import io.walnut.node.Node;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintStream;
+import java.io.PrintWriter;
+import java.nio.file.Path;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Until an upgrade is finalized, the cluster does not store that a group was moved back. */
+@Tag("full")
+class LettersBeforeUpgradeTest {
+    @Test
+    void aPersonMustDecideAndAScriptKeepsItsEffect(@TempDir Path directory) throws Exception {
+        var golden = new GoldenNode(directory);
+        try (Node _ = golden.start(Map.of());
+                Walnut walnut = golden.client().build()) {
+            walnut.createLog("jobs");
+            walnut.createLog("dead");
+            walnut.append("jobs", Record.of(new byte[1]));
+            try (Worker _ = walnut.worker("g", "jobs")
+                    .onFailure((_, _) -> {})
+                    .deadLetters("dead", 1)
+                    .startForEach((_, _) -> {
+                        throw new IOException("a bug");
+                    })) {
+                await(() -> walnut.describe("dead").endOffset() == 1);
+            }
+            assertThat(run(golden, false, "group redeliver g dead --dry-run")).contains("not finalized");
+            assertOnlyAScriptReplays(golden);
+            run(golden, false, "upgrade finalize");
+            assertThat(walnut.hasStateVersion(6)).isTrue();
+            assertOnlyAScriptReplays(golden);
+
+            run(golden, true, "group replay g dead --even-if-processed");
+            assertThat(walnut.describe("jobs").endOffset()).isEqualTo(2);
+        }
+    }
+
+    private static void assertOnlyAScriptReplays(GoldenNode golden) {
+        assertThat(run(golden, true, "group replay g dead")).contains("cannot replay", "--even-if-processed");
+        assertThat(run(golden, false, "group replay g dead --dry-run")).contains("could not be checked", "jobs=1");
+    }
+
+    private static String run(GoldenNode golden, boolean atTerminal, String command) {
+        var output = new ByteArrayOutputStream();
+        var errors = new PrintStream(output, true, UTF_8);
+        var terminal =
+                new Terminal(InputStream.nullInputStream(), output, errors, atTerminal, (_, _) -> golden.client());
+        String[] arguments = command.split(" ");
+        WalnutCli.commandLineFor(terminal, arguments)
+                .setErr(new PrintWriter(errors, true, UTF_8))
+                .execute(arguments);
+        return output.toString(UTF_8);
+    }
+}
