@@ -240,7 +240,10 @@ final class BatchProcessor {
             if (options.oneByOne() && Thread.currentThread().isInterrupted()) {
                 throw new InterruptedException("the handler was interrupted, so its record may be unfinished");
             }
-            if (options.oneByOne() && results.isEmpty() && redelivered < 0) {
+            if (options.oneByOne()
+                    && results.isEmpty()
+                    && redelivered < 0
+                    && !options.listener().keepsState()) {
                 finished.addAll(records);
                 call = null;
                 if (System.nanoTime() - storeByNanos >= 0) {

@@ -85,11 +85,19 @@ public final class Worker implements AutoCloseable {
 
         /**
          * Called when the results of the latest call of the handler for this log are stored. If the worker cannot find out whether they
-         * are, it calls {@link #lost} instead. The records for which a {@link RecordHandler} returns nothing can be reported together.
+         * are, it calls {@link #lost} instead.
          *
          * @param results what the handler returned, including appends that were skipped because their idempotency key was a repeat
          */
         default void committed(String log, List<StoredRecord> records, List<LogAppend> results) throws Exception {}
+
+        /**
+         * Returns whether the handler reads what {@link #committed} changes. If it does not, the records for which a {@link RecordHandler}
+         * returns nothing share a commit, which is much faster, and are reported together.
+         */
+        default boolean keepsState() {
+            return true;
+        }
 
         /** Called instead of {@link #committed} when a record has been moved to the dead-letter log. */
         default void deadLettered(DeadLetter letter) throws Exception {}
@@ -107,7 +115,12 @@ public final class Worker implements AutoCloseable {
         private final String group;
         private final Supplier<Collection<String>> logs;
         private final Set<String> names;
-        private Listener listener = new Listener() {};
+        private Listener listener = new Listener() {
+            @Override
+            public boolean keepsState() {
+                return false;
+            }
+        };
         private @Nullable DeadLetterPolicy deadLetters;
         private Duration lease = Duration.ofSeconds(15);
         private int maxRecords = 100;

@@ -106,6 +106,11 @@ final class WorkerHandler implements Handler, Worker.Listener {
     }
 
     @Override
+    public boolean keepsState() {
+        return false;
+    }
+
+    @Override
     public void committed(String log, List<StoredRecord> records, List<LogAppend> results) {
         failing.remove(log);
     }

@@ -121,6 +121,26 @@ class WorkerBatchesTest extends WithNode {
         assertThat(values(out)).containsExactly("copied");
     }
 
+    @Test
+    void aHandlerForSingleRecordsSeesTheStateAfterEachEarlierRecord() {
+        input("a", "b", "c");
+        List<String> state = new CopyOnWriteArrayList<>();
+        List<String> seen = new CopyOnWriteArrayList<>();
+        var listener = new Worker.Listener() {
+            @Override
+            public void committed(String log, List<StoredRecord> records, List<LogAppend> results) {
+                records.forEach(record -> state.add(text(record)));
+            }
+        };
+        try (Worker _ = walnut.worker(in, in).listener(listener).startForEach((_, _) -> {
+            seen.add(String.join("", state));
+            return List.of();
+        })) {
+            await("the last record", () -> state.size() == 3);
+        }
+        assertThat(seen).containsExactly("", "a", "ab");
+    }
+
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void anInterruptedCallRepeatsOnlyItsOwnRecord(boolean throwing) {
@@ -168,7 +188,8 @@ class WorkerBatchesTest extends WithNode {
         input("a", "b", "hangs");
         var hanging = new CountDownLatch(1);
         var released = new CountDownLatch(1);
-        try (Worker worker = worker().lease(stops ? Duration.ofHours(1) : Duration.ofSeconds(3))
+        try (Worker worker = walnut.worker(in, in)
+                .lease(stops ? Duration.ofHours(1) : Duration.ofSeconds(3))
                 .startForEach((_, record) -> {
                     if (text(record).equals("hangs")) {
                         hanging.countDown();
