@@ -47,6 +47,22 @@ final class BeanMethod {
         return (owner.isAnonymousClass() ? owner.getName() : owner.getSimpleName()) + "." + method.getName();
     }
 
+    /** Returns the declaration that has the generic types. The compiler leaves them out of a bridge method, and of that of a lambda. */
+    Method withGenericTypes() {
+        return declarations(declared.getDeclaringClass())
+                .filter(method ->
+                        !method.isSynthetic() && !method.getDeclaringClass().isSynthetic())
+                .findFirst()
+                .orElse(declared);
+    }
+
+    private Stream<Method> declarations(Class<?> type) {
+        return Stream.concat(
+                Stream.of(type.getDeclaredMethods()).filter(method -> hasSameSignature(method, declared)),
+                Stream.concat(Stream.ofNullable(type.getSuperclass()), Stream.of(type.getInterfaces()))
+                        .flatMap(this::declarations));
+    }
+
     Object bean() {
         return layers.get(0);
     }

@@ -34,7 +34,7 @@ final class HandlerMethod {
 
     /** @throws IllegalStateException if the method cannot be a handler */
     HandlerMethod(BeanMethod source, boolean ofQueue, Values values) {
-        Method declared = source.declared;
+        Method declared = source.withGenericTypes();
         this.name = source.name();
         this.bean = source.bean();
         this.method = source.invocable();

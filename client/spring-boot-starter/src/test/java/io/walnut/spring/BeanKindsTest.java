@@ -106,6 +106,8 @@ class BeanKindsTest {
                         // Types
                         Inherited.class,
                         InheritedList.class,
+                        InheritedThroughBridge.class,
+                        Lambda.class,
                         RawReceived.class,
                         DeclaredArgument.class,
                         DeclaredBoundedArgument.class,
@@ -368,6 +370,27 @@ class BeanKindsTest {
     }
 
     static class Inherited extends Generic<Order> {}
+
+    abstract static class PackagePrivate<T> {
+        @WalnutQueue(log = "${log}", queue = "q")
+        public void take(Envelope<T> envelope) {
+            RECEIVED.add(envelope.data());
+        }
+    }
+
+    public static class InheritedThroughBridge extends PackagePrivate<Order> {}
+
+    static class Lambda {
+        interface Function<T> {
+            @WalnutQueue(log = "${log}", queue = "q")
+            void take(Envelope<T> envelope);
+        }
+
+        @Bean
+        Function<Order> function() {
+            return envelope -> RECEIVED.add(envelope.data());
+        }
+    }
 
     static class DeclaredArgument {
         @Bean
