@@ -156,9 +156,7 @@ final class GroupReplayCommand extends LetterCommand {
             } else if (!moves.areStored()) {
                 checkLetterFromBeforeUpgrade();
             }
-            if (target != null) {
-                checkMovesUnderOtherNames(letter, stored, target);
-            }
+            checkMovesUnderOtherNames(letter, stored);
             if (pending.size() == STEP_RECORDS || pendingBytes + original.sizeBytes() > STEP_BYTES) {
                 flush(stored.offset());
             }
@@ -191,9 +189,8 @@ final class GroupReplayCommand extends LetterCommand {
         }
 
         /** The letter's log may have been undeleted or restored as the target, or as another log of the group. */
-        private void checkMovesUnderOtherNames(DeadLetter letter, StoredRecord stored, PartitionedLog destination)
-                throws BadLetterException {
-            for (String log : destination.logs()) {
+        private void checkMovesUnderOtherNames(DeadLetter letter, StoredRecord stored) throws BadLetterException {
+            for (String log : target == null ? List.<String>of() : target.logs()) {
                 if (moves.wasMovedBackIn(log, letter, stored)) {
                     requirePassed(log, letter);
                     requireEvenIfProcessed();

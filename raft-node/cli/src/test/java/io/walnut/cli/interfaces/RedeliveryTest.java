@@ -679,9 +679,12 @@ class RedeliveryTest {
         create("succeeded", LogSettings.KEEP_ALL, "other");
         walnut.commitCursor("succeeded", "succeeded", 1);
         walnut.createLog("succeeded.retries");
-        assertThat(ports.run("", "group replay succeeded succeeded.dead --to succeeded.retries")
-                        .err())
-                .contains("may have processed that record");
+        for (String options : List.of("", " --to succeeded.retries")) {
+            assertThat(ports.run("", "group replay succeeded succeeded.dead" + options)
+                            .err())
+                    .contains("may have processed that record");
+        }
+        assertThat(values("succeeded")).containsExactly("other");
         assertThat(values("succeeded.retries")).isEmpty();
     }
 
