@@ -63,6 +63,11 @@ public final class CoordinatorOperations {
         return replica.deletedLogs().keptName(logId);
     }
 
+    /** See {@code Logs.sharedEnd}. */
+    public long sharedEnd(long logId, long formerId) {
+        return replica.logs().sharedEnd(logId, formerId);
+    }
+
     /** Returns the cursors of a log as this node knows them. */
     public Map<String, CursorState> cursors(String log) {
         return replica.cursors(log);

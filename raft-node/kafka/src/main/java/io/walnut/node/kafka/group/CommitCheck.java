@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 /** Checks the offsets of one commit, inside or outside a transaction, before the coordinator sees them. For one thread. */
 final class CommitCheck {
     /** The most that the record of an offset takes apart from its strings. */
-    private static final int RECORD_BYTES = 72;
+    private static final int RECORD_BYTES = 88;
 
     private final GroupAccess access;
     private final EmbeddedCoordinator coordinator;

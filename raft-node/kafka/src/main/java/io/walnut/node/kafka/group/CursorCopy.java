@@ -28,7 +28,6 @@ import java.util.stream.Collectors;
 import org.apache.kafka.common.message.OffsetFetchRequestData.OffsetFetchRequestGroup;
 import org.apache.kafka.common.message.OffsetFetchRequestData.OffsetFetchRequestTopics;
 import org.apache.kafka.common.message.OffsetFetchResponseData.OffsetFetchResponseGroup;
-import org.apache.kafka.coordinator.group.GroupCoordinator;
 import org.apache.kafka.coordinator.group.generated.OffsetCommitKey;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -62,6 +61,11 @@ final class CursorCopy {
 
     /** The offsets for which there was no room for a cursor. Their lag is measured all the same. */
     private final Map<OffsetCommitKey, ExternalCursor> withoutCursor = new ConcurrentHashMap<>();
+
+    @FunctionalInterface
+    interface OffsetSource {
+        CompletableFuture<OffsetFetchResponseGroup> fetch(OffsetFetchRequestGroup request);
+    }
 
     CursorCopy(NodeService service, Topics topics, CoordinatorLifetime lifetime, GroupHeap heap, int entryBytes) {
         this.heap = heap;
@@ -134,7 +138,7 @@ final class CursorCopy {
     }
 
     /** Copies the offsets that have changed. Blocks. */
-    void copy(GroupCoordinator coordinator) throws ServiceException {
+    void copy(OffsetSource coordinator) throws ServiceException {
         for (List<OffsetCommitKey> keys : Lists.partition(takeChanged(), movesPerEntry)) {
             Map<OffsetCommitKey, CursorMove> moves = moves(coordinator, keys);
             if (!moves.isEmpty()) {
@@ -149,7 +153,7 @@ final class CursorCopy {
         return keys;
     }
 
-    private Map<OffsetCommitKey, CursorMove> moves(GroupCoordinator coordinator, List<OffsetCommitKey> keys)
+    private Map<OffsetCommitKey, CursorMove> moves(OffsetSource coordinator, List<OffsetCommitKey> keys)
             throws ServiceException {
         record OffsetQuery(OffsetCommitKey key, LogInfo log, CompletableFuture<OffsetFetchResponseGroup> answer) {}
         List<OffsetQuery> queries = new ArrayList<>();
@@ -192,15 +196,13 @@ final class CursorCopy {
     }
 
     private static CompletableFuture<OffsetFetchResponseGroup> fetch(
-            GroupCoordinator coordinator, Topic topic, OffsetCommitKey key) {
+            OffsetSource coordinator, Topic topic, OffsetCommitKey key) {
         var partition = new OffsetFetchRequestTopics()
                 .setName(topic.name())
                 .setTopicId(topic.id())
                 .setPartitionIndexes(List.of(key.partition()));
-        return coordinator.fetchOffsets(
-                Groups.OWN_REQUEST,
-                new OffsetFetchRequestGroup().setGroupId(key.group()).setTopics(List.of(partition)),
-                false);
+        return coordinator.fetch(
+                new OffsetFetchRequestGroup().setGroupId(key.group()).setTopics(List.of(partition)));
     }
 
     private void apply(Map<OffsetCommitKey, CursorMove> moves) {

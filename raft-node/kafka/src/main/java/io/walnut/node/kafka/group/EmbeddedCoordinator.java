@@ -18,9 +18,12 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.internals.Plugin;
 import org.apache.kafka.common.message.JoinGroupRequestData;
 import org.apache.kafka.common.message.JoinGroupResponseData;
+import org.apache.kafka.common.message.OffsetFetchRequestData.OffsetFetchRequestGroup;
+import org.apache.kafka.common.message.OffsetFetchResponseData.OffsetFetchResponseGroup;
 import org.apache.kafka.common.message.TxnOffsetCommitRequestData;
 import org.apache.kafka.common.message.TxnOffsetCommitResponseData;
 import org.apache.kafka.common.metrics.Metrics;
@@ -67,6 +70,7 @@ final class EmbeddedCoordinator implements AutoCloseable {
     private final TopicImages images;
     private final CursorCopy cursors;
     private final UnsetOffsets unset;
+    private final OffsetLogs offsetLogs;
     private final GroupLogLoader loader;
     private final GroupLogWriter writer;
     private final Metrics metrics = new Metrics();
@@ -84,9 +88,10 @@ final class EmbeddedCoordinator implements AutoCloseable {
         this.joined = new JoinedMetadata(heap);
         this.pending = new PendingOffsets(log, heap);
         this.unset = new UnsetOffsets(heap);
+        this.offsetLogs = new OffsetLogs(service, heap);
         this.cursors = new CursorCopy(service, topics, lifetime, heap, log.maxBatchBytes());
         this.loader = new GroupLogLoader(log, topics, pending, this::loaded);
-        this.writer = new GroupLogWriter(log, heap, pending, this::committed, lifetime::end);
+        this.writer = new GroupLogWriter(log, heap, pending, offsetLogs, this::committed, lifetime::end);
         this.settings = new DynamicConfigs(service);
         this.startedWith = settings.ofCoordinators().ofGroups();
         this.config = configure(startedWith);
@@ -146,12 +151,14 @@ final class EmbeddedCoordinator implements AutoCloseable {
         images.committed(record);
         cursors.loaded(record);
         unset.committed(record);
+        offsetLogs.committed(record);
     }
 
     private void committed(GroupRecord record) {
         images.committed(record);
         cursors.committed(record);
         unset.committed(record);
+        offsetLogs.committed(record);
     }
 
     /** Does the periodic work, and throws when the lifetime ends. */
@@ -169,7 +176,7 @@ final class EmbeddedCoordinator implements AutoCloseable {
                 nextRefreshNanos = endNanos + Math.min(LONGEST_REST_NANOS, REST * (endNanos - nowNanos));
             }
             if (nowNanos - nextCopyNanos >= 0) {
-                cursors.copy(kafka);
+                cursors.copy(request -> fetchOffsets(Groups.OWN_REQUEST, request, false));
                 joined.forgetGone(groups -> lifetime.await(kafka.describeGroups(Groups.OWN_REQUEST, groups)));
                 nextCopyNanos = nowNanos + COPY_NANOS;
             }
@@ -227,6 +234,17 @@ final class EmbeddedCoordinator implements AutoCloseable {
     /** Passes a request to the coordinator, and waits for its answer. */
     <T> T ask(Function<GroupCoordinator, CompletableFuture<T>> request) throws ServiceException {
         return lifetime.await(request.apply(kafka));
+    }
+
+    /** Fetches the offsets of a group. Those of the partitions that the request names are valid in the present logs of these partitions. */
+    CompletableFuture<OffsetFetchResponseGroup> fetchOffsets(
+            RequestContext context, OffsetFetchRequestGroup request, boolean requireStable) {
+        Map<TopicPartition, Long> limits;
+        synchronized (pending) { // the writer holds this lock from the report of a commit until its log is noted
+            limits = offsetLogs.limits(request);
+        }
+        return kafka.fetchOffsets(context, request, requireStable)
+                .thenApply(answer -> OffsetLogs.limit(answer, limits));
     }
 
     /** Passes a JoinGroup to the coordinator, and waits for the other members. */

@@ -1,5 +1,6 @@
 package io.walnut.node.kafka.group;
 
+import com.google.common.primitives.Longs;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.kafka.topic.Topics;
 import io.walnut.node.service.call.ServiceException;
@@ -100,7 +101,7 @@ final class GroupLogLoader implements CoordinatorLoader<CoordinatorRecord> {
         while (view.next()) {
             long offset = run.baseOffset() + view.ordinal();
             if (offset >= fromOffset) {
-                GroupRecord record = decode(view, offset);
+                GroupRecord record = decode(view, offset, run.timestampMs());
                 translateTopicIds(record);
                 playback.join().replay(offset, producer.producerId(), (short) producer.epoch(), record.content());
                 records.add(record);
@@ -115,11 +116,18 @@ final class GroupLogLoader implements CoordinatorLoader<CoordinatorRecord> {
         }
     }
 
-    private static GroupRecord decode(BatchView view, long offset) {
+    private static GroupRecord decode(BatchView view, long offset, long timeMs) {
         try {
+            long[] logId = {0};
+            view.eachHeader((name, value) -> {
+                if (name.equals(GroupRecord.LOG_ID_HEADER)) {
+                    logId[0] = Longs.fromByteArray(Utils.toArray(value));
+                }
+            });
             return GroupRecord.decode(
-                    Utils.toArray(Objects.requireNonNull(view.key())),
-                    view.deletes() ? null : Utils.toArray(view.value()));
+                            Utils.toArray(Objects.requireNonNull(view.key())),
+                            view.deletes() ? null : Utils.toArray(view.value()))
+                    .with(new OffsetLogs.Commit(logId[0], timeMs));
         } catch (RuntimeException e) {
             throw new IllegalStateException(
                     "found an unknown record at offset " + offset + " of log '" + Groups.LOG_NAME

@@ -18,6 +18,7 @@ import org.apache.kafka.common.record.internal.MemoryRecords;
 import org.apache.kafka.common.record.internal.RecordBatch;
 import org.apache.kafka.common.utils.Utils;
 import org.apache.kafka.coordinator.common.runtime.PartitionWriter;
+import org.apache.kafka.coordinator.group.generated.OffsetCommitKey;
 import org.apache.kafka.storage.internals.log.LogConfig;
 import org.apache.kafka.storage.internals.log.VerificationGuard;
 
@@ -36,6 +37,7 @@ final class GroupLogWriter implements PartitionWriter {
     private final CoordinatorLog log;
     private final GroupHeap heap;
     private final PendingOffsets pending;
+    private final OffsetLogs offsetLogs;
     private final Consumer<GroupRecord> committed;
     private final Consumer<String> resign;
     private final LogConfig config;
@@ -51,11 +53,13 @@ final class GroupLogWriter implements PartitionWriter {
             CoordinatorLog log,
             GroupHeap heap,
             PendingOffsets pending,
+            OffsetLogs offsetLogs,
             Consumer<GroupRecord> committed,
             Consumer<String> resign) {
         this.log = log;
         this.heap = heap;
         this.pending = pending;
+        this.offsetLogs = offsetLogs;
         this.committed = committed;
         this.resign = resign;
         this.position = log.inherited().endOffset();
@@ -83,11 +87,15 @@ final class GroupLogWriter implements PartitionWriter {
         for (var record : batch) {
             byte[] key = Utils.toArray(record.key());
             byte[] value = Utils.toNullableArray(record.value());
-            records.add(GroupRecord.decode(key, value));
+            GroupRecord decoded = GroupRecord.decode(key, value);
+            if (value != null && decoded.key() instanceof OffsetCommitKey offset) {
+                decoded = decoded.with(offsetLogs.commitOf(offset));
+            }
+            records.add(decoded);
             if (value == null) {
                 encoded.delete(key);
             } else {
-                encoded.put(key, value);
+                encoded.put(key, value, decoded.headers(), BatchWriter.BATCH_TIME, BatchWriter.FOR_EVER);
             }
         }
         heap.admit(records);

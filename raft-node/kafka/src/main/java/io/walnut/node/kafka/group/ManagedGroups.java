@@ -221,7 +221,7 @@ final class ManagedGroups implements KafkaGroups {
     private static List<OffsetFetchResponseTopics> fetch(
             EmbeddedCoordinator coordinator, String group, @Nullable List<OffsetFetchRequestTopics> wanted)
             throws ServiceException {
-        var answer = coordinator.ask(kafka -> kafka.fetchOffsets(
+        var answer = coordinator.ask(_ -> coordinator.fetchOffsets(
                 Groups.OWN_REQUEST,
                 new OffsetFetchRequestGroup().setGroupId(group).setTopics(wanted),
                 false));

@@ -183,8 +183,8 @@ final class OffsetApi {
     private static OffsetFetchResponseGroup ask(
             EmbeddedCoordinator coordinator, KafkaRequest<OffsetFetchRequest> request, OffsetFetchRequestGroup group)
             throws ServiceException {
-        OffsetFetchResponseGroup result = coordinator.ask(kafka ->
-                kafka.fetchOffsets(request.context(), group, request.body().requireStable()));
+        OffsetFetchResponseGroup result = coordinator.ask(_ -> coordinator.fetchOffsets(
+                request.context(), group, request.body().requireStable()));
         Errors.forCode(result.errorCode()).maybeThrow();
         return result.duplicate(); // its lists may be immutable
     }

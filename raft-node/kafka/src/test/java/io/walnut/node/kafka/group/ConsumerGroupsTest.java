@@ -18,6 +18,8 @@ import io.walnut.client.Record;
 import io.walnut.node.kafka.KafkaCluster;
 import io.walnut.node.kafka.RawConnection;
 import io.walnut.node.kafka.topic.Topics;
+import io.walnut.protocol.v1.DeleteLogRequest;
+import io.walnut.protocol.v1.LogServiceGrpc;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -301,6 +303,42 @@ class ConsumerGroupsTest {
     }
 
     @Test
+    void anOffsetSkipsNoRecordOfAPartitionThatWasCreatedAgain() {
+        TopicPartition first = createTopic(admin, "regrown", 2);
+        var last = new TopicPartition("regrown", 1);
+        var topicId = new Uuid(42, cluster.walnut().describe("regrown/0").id());
+        commit(admin, "regrown", first, 3);
+        commit(admin, "regrown", last, 5);
+        load(
+                new OffsetCommitKey().setGroup("of-0.5.0").setTopic("regrown").setPartition(1),
+                new ApiMessageAndVersion(new OffsetCommitValue().setOffset(8).setTopicId(topicId), (short) 4));
+        deletePartition("regrown/1");
+        cluster.walnut().undelete(cluster.walnut().listDeleted("regrown/1").getFirst(), "regrown/1");
+        assertThat(fetch(cluster, "regrown", last, true)).isEqualTo("5");
+        assertThat(fetch(cluster, "of-0.5.0", last, true)).isEqualTo("8");
+
+        deletePartition("regrown/1");
+        get(admin.createPartitions(Map.of("regrown", NewPartitions.increaseTo(2)))
+                .all());
+        assertThat(offsets(admin, "regrown")).isEqualTo(Map.of(first, 3L, last, 0L));
+        loadOffset("unrelated", topicId);
+        assertThat(fetch(cluster, "of-0.5.0", last, true)).isEqualTo("0");
+        assertThat(fetch(cluster, "regrown", last, true))
+                .as("in the next coordinator")
+                .isEqualTo("0");
+        assertThat(cluster.walnut().groups().describe("kafka/regrown").positions())
+                .extracting(position -> position.offset())
+                .containsExactly(3L, 0L);
+
+        commit(admin, "regrown", last, 2);
+        assertThat(fetch(cluster, "regrown", last, true)).isEqualTo("2");
+        loadOffset("unrelated", topicId);
+        assertThat(fetch(cluster, "regrown", last, true))
+                .as("in the next coordinator")
+                .isEqualTo("2");
+    }
+
+    @Test
     void aShareGroupOfABackupIsDeletedWithItsQueue() throws Exception {
         createTopic(admin, "shared", 1);
         assertThat(offsets(admin, "shared")).isEmpty();
@@ -320,6 +358,17 @@ class ConsumerGroupsTest {
     }
 
     /** The group has the name of the topic. */
+    private static void deletePartition(String log) {
+        cluster.walnut()
+                .admin()
+                .call(
+                        LogServiceGrpc.getDeleteLogMethod(),
+                        DeleteLogRequest.newBuilder()
+                                .setName(log)
+                                .setForce(true)
+                                .build());
+    }
+
     private static void loadOffset(String topic, Uuid topicId) {
         load(
                 new OffsetCommitKey().setGroup(topic).setTopic(topic),

@@ -16,6 +16,7 @@ import io.walnut.wal.logs.state.Deletion;
 import io.walnut.wal.logs.state.LogOrigin;
 import io.walnut.wal.logs.state.LogState;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -173,6 +174,26 @@ public final class Logs implements LogSeries.Logs {
             }
         }
         return new RestoredRecords(origin.endOffset(), originals);
+    }
+
+    /** Returns the offset below which a log has the same records as another one, or {@code Long.MAX_VALUE} if it is that log. */
+    public long sharedEnd(long logId, long formerId) {
+        LogState log = catalog.byId.get(logId);
+        if (log == null || logId == formerId) {
+            return Long.MAX_VALUE;
+        }
+        LogOrigin origin = log.origin();
+        if (origin.logIds().contains(formerId)) {
+            return origin.endOffset();
+        }
+        LogState former = catalog.byId.stored(formerId);
+        LogOrigin other = former == null ? LogOrigin.NONE : former.origin();
+        if (other.logIds().contains(logId)) {
+            return other.endOffset();
+        }
+        return Collections.disjoint(origin.logIds(), other.logIds())
+                ? 0
+                : Math.min(origin.endOffset(), other.endOffset());
     }
 
     private long createdMs(LogState log) {
