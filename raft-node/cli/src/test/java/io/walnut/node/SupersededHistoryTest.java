@@ -2,12 +2,15 @@ package io.walnut.node;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.protocol.v1.DeleteLogRequest;
 import io.walnut.protocol.v1.LogServiceGrpc;
+import io.walnut.protocol.v1.TopicServiceGrpc;
+import io.walnut.protocol.v1.UndeleteRequest;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.gaps.OffsetRanges;
@@ -100,6 +103,38 @@ class SupersededHistoryTest {
         walnut.append("t/2", otherKey(), put("b"));
         walnut.trim("t/2", 1);
 
+        deleteLastPartition();
+        assertThat(history()).isEmpty();
+
+        walnut.undelete(walnut.listDeleted("t/2").getFirst(), "t/2");
+        assertThat(history()).containsExactly("a", "b");
+    }
+
+    @Test
+    void aPartitionDoesNotReturnUnaskedIfANewerRecordOfItsKeyIsGone() {
+        walnut.append("t/2", put("a"));
+        deleteLastPartition();
+        walnut.append("t/1", put("b"));
+        walnut.trim("t/1", 1);
+        walnut.append("t/0", put("c"));
+
+        var deleted = walnut.listDeleted("t/2").getFirst();
+        assertThatThrownBy(() -> walnut.undelete(deleted, "t/2")).hasMessageContaining("a gap in its history");
+        assertThat(history()).containsExactly("c");
+
+        walnut.admin()
+                .call(
+                        TopicServiceGrpc.getUndeleteMethod(),
+                        UndeleteRequest.newBuilder()
+                                .setName("t/2")
+                                .setLogId(deleted.id())
+                                .setNewName("t/2")
+                                .setForce(true)
+                                .build());
+        assertThat(history()).containsExactly("a", "c");
+    }
+
+    private void deleteLastPartition() {
         walnut.admin()
                 .call(
                         LogServiceGrpc.getDeleteLogMethod(),
@@ -107,10 +142,6 @@ class SupersededHistoryTest {
                                 .setName("t/2")
                                 .setForce(true)
                                 .build());
-        assertThat(history()).isEmpty();
-
-        walnut.undelete(walnut.listDeleted("t/2").getFirst(), "t/2");
-        assertThat(history()).containsExactly("a", "b");
     }
 
     private void markFirstRecord(String log, String trimmed, long trimOffset) {

@@ -229,7 +229,8 @@ final class TopicService implements TopicServiceGrpc.AsyncService, BindableServi
                             request.getName(),
                             request.getLogId(),
                             request.getNewName(),
-                            request.getKeepExpired());
+                            request.getKeepExpired(),
+                            request.getForce());
             return UndeleteResponse.newBuilder()
                     .setRemovedMaxAge(removed.contains(Setting.MAX_AGE_MS))
                     .setRemovedIdleSeal(removed.contains(Setting.IDLE_SEAL_MS))

@@ -148,7 +148,13 @@ public final class ModelDeletions {
                         && IntStream.rangeClosed(0, deleted.partitions)
                                 .anyMatch(number -> model.find(undelete.name() + "/" + number)
                                         .isPresent()));
-        Grounds grounds = new Grounds().must(taken, Reason.LOG_EXISTS);
+        // partitions.md: a partition is refused if its topic "has been trimmed, compacted or resized since the
+        // deletion".
+        boolean returnsToTopic =
+                deleted.partitions == 0 && deleted.name.equals(undelete.name()) && deleted.name.contains("/");
+        Grounds grounds = new Grounds()
+                .must(taken, Reason.LOG_EXISTS)
+                .may(undelete.checksKeys() && returnsToTopic, Reason.TOPIC_CONFLICT);
         return deleted.partitions > 0 ? grounds : grounds.and(model.topics.creation(undelete.name(), Map.of()));
     }
 

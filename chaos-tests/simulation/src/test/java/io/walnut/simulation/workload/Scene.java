@@ -199,7 +199,8 @@ public final class Scene {
                 model.deletions.purgedByHand.add(first);
                 service.deletedLogs().purge(call, name, first.id);
             } else {
-                var _ = service.deletedLogs().undelete(call, name, first.id, as, keepsExpired);
+                var _ = service.deletedLogs()
+                        .undelete(call, name, first.id, as, keepsExpired, first.id % 2 == 0 || client.equals("user"));
             }
         } finally {
             recovering.remove(client);

@@ -9,6 +9,9 @@ import io.walnut.cli.output.Terminal;
 import io.walnut.client.DeletedLog;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
+import io.walnut.protocol.v1.TopicServiceGrpc;
+import io.walnut.protocol.v1.UndeleteRequest;
+import io.walnut.protocol.v1.UndeleteResponse;
 import io.walnut.text.Printable;
 import java.io.IOException;
 import java.util.LinkedHashMap;
@@ -106,6 +109,11 @@ final class DeletedLogCommands {
                 description = "Leave out the setting --max-age, which would remove old records at once.")
         boolean keepExpired;
 
+        @Option(
+                names = "--force",
+                description = "Bring back a partition even if keys of its topic could get older values back.")
+        boolean force;
+
         Undelete(Terminal terminal) {
             super(terminal);
         }
@@ -116,7 +124,9 @@ final class DeletedLogCommands {
             DeletedLog chosen = choose(select(terminal, all, log, id));
             String name = as == null ? log : as;
             try {
-                report(name, walnut.undelete(chosen, name, keepExpired));
+                report(
+                        name,
+                        force ? undeleteByForce(walnut, chosen, name) : walnut.undelete(chosen, name, keepExpired));
             } catch (WalnutException.LogExists e) {
                 terminal.err()
                         .println(Printable.of("walnut: " + e.getMessage()
@@ -135,6 +145,20 @@ final class DeletedLogCommands {
             row.put("name", name);
             row.remove("kept_until");
             client.output.print(terminal, row);
+        }
+
+        private DeletedLog.Undeleted undeleteByForce(Walnut walnut, DeletedLog chosen, String name) {
+            UndeleteResponse response = walnut.admin()
+                    .call(
+                            TopicServiceGrpc.getUndeleteMethod(),
+                            UndeleteRequest.newBuilder()
+                                    .setName(chosen.name())
+                                    .setLogId(chosen.id())
+                                    .setNewName(name)
+                                    .setKeepExpired(keepExpired)
+                                    .setForce(true)
+                                    .build());
+            return new DeletedLog.Undeleted(response.getRemovedMaxAge(), response.getRemovedIdleSeal());
         }
 
         private void report(String name, DeletedLog.Undeleted undeleted) {

@@ -107,7 +107,8 @@ public final class DeletedLogOperations {
      * Needs the permissions that {@link UndeletePermissions} checks. Returns the settings that it has removed, because they would have emptied or
      * sealed the log at once.
      */
-    public Set<Setting> undelete(CallContext call, String name, long logId, String newName, boolean keepExpired)
+    public Set<Setting> undelete(
+            CallContext call, String name, long logId, String newName, boolean keepExpired, boolean force)
             throws ServiceException {
         return run(call, ServiceOperation.UNDELETE, name, () -> {
             ArgumentChecks.checkLogName(newName);
@@ -131,7 +132,8 @@ public final class DeletedLogOperations {
             var target = new LogSeries(newName, Command.ANY_LOG, log.partitions());
             long nowMs = leader.nowMs();
             var undelete = new Command.Undelete(
-                    logId, newName, keepExpired || log.expiresMs() <= nowMs, log.sealsMs() <= nowMs);
+                            logId, newName, keepExpired || log.expiresMs() <= nowMs, log.sealsMs() <= nowMs)
+                    .checkingKeys(!force);
             permissions.check(call, log, contents, target, undelete.changes().keySet());
             if (target.logName(0).startsWith(ServiceOperation.INTERNAL_PREFIX)) {
                 throw ServiceException.refused("the Kafka port owns the logs below " + ServiceOperation.INTERNAL_PREFIX

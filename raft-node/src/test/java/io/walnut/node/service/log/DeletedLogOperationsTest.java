@@ -65,7 +65,7 @@ class DeletedLogOperationsTest {
     }
 
     private static void undelete(LogInfo log, String name) throws ServiceException {
-        var _ = service.deletedLogs().undelete(CALL, log.name(), log.id(), name, false);
+        var _ = service.deletedLogs().undelete(CALL, log.name(), log.id(), name, false, false);
     }
 
     @Test
@@ -78,7 +78,7 @@ class DeletedLogOperationsTest {
         });
         assertThatThrownBy(() -> undelete(log, "copy")).hasMessageContaining("try again");
         assertThat(member.replica.find("copy")).isEmpty();
-        var _ = service.deletedLogs().undelete(CALL, "secret", log.id(), "secret", false);
+        var _ = service.deletedLogs().undelete(CALL, "secret", log.id(), "secret", false, false);
     }
 
     @Test

@@ -545,16 +545,21 @@ public sealed interface Command {
      * @param keepsExpired whether to remove its limit on the age of records
      * @param staysOpen whether to remove the idle time after which it is sealed
      * @param timestampMs the time from which the locks of its jobs are renewed; 0 leaves them as they are
+     * @param checksKeys whether to refuse a partition whose keys may have had newer records that are gone. Needs a time
      */
-    record Undelete(long id, String name, boolean keepsExpired, boolean staysOpen, long timestampMs)
+    record Undelete(long id, String name, boolean keepsExpired, boolean staysOpen, long timestampMs, boolean checksKeys)
             implements Command {
         public Undelete(long id, String name, boolean keepsExpired, boolean staysOpen) {
-            this(id, name, keepsExpired, staysOpen, 0);
+            this(id, name, keepsExpired, staysOpen, 0, false);
         }
 
         /** Returns the same command with a time. */
         public Undelete renewingLocks(long nowMs) {
-            return new Undelete(id, name, keepsExpired, staysOpen, nowMs);
+            return new Undelete(id, name, keepsExpired, staysOpen, nowMs, checksKeys);
+        }
+
+        public Undelete checkingKeys(boolean checks) {
+            return new Undelete(id, name, keepsExpired, staysOpen, timestampMs, checks);
         }
 
         /** Returns the settings that change. */

@@ -174,13 +174,19 @@ final class CommandCodec {
                         .series(series)
                         .i64(expectedEnd)
                         .finish();
-            case Command.Undelete(long id, String name, boolean keepsExpired, boolean staysOpen, long timestampMs) -> {
+            case Command.Undelete(
+                    long id,
+                    String name,
+                    boolean keepsExpired,
+                    boolean staysOpen,
+                    long timestampMs,
+                    boolean checksKeys) -> {
                 FieldWriter fields = new FieldWriter(timestampMs == 0 ? 62 : 70)
                         .i64(id)
                         .text(name)
                         .flag(keepsExpired)
                         .flag(staysOpen);
-                yield (timestampMs == 0 ? fields : fields.i64(timestampMs)).finish();
+                yield (timestampMs == 0 ? fields : fields.i64(timestampMs).flag(checksKeys)).finish();
             }
             case Command.Purge(long deletedUpToMs, List<Long> ids) ->
                 new FieldWriter(63).i64(deletedUpToMs).ids(ids).finish();

@@ -243,7 +243,12 @@ final class CommandDecoder {
             }
             case 70 ->
                 new Command.Undelete(
-                        first, bytes.string(), flag(bytes), flag(bytes), positive("the time", bytes.i64()));
+                        first,
+                        bytes.string(),
+                        flag(bytes),
+                        flag(bytes),
+                        positive("the time", bytes.i64()),
+                        flag(bytes));
             case 71 -> new Command.Redeliver(first, bytes.string(), offsetsByLog(bytes), move(bytes));
             default -> throw new NewerCommandException("command: kind " + kind + " is unknown");
         };

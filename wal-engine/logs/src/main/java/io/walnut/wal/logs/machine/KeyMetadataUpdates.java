@@ -6,6 +6,7 @@ import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.state.LogState;
 import io.walnut.wal.logs.state.LogsById;
+import java.util.List;
 import java.util.Map;
 import java.util.function.UnaryOperator;
 
@@ -70,6 +71,20 @@ record KeyMetadataUpdates(AppliedPosition applied, LogsById byId, TopicTable top
 
     void partitionDeleted(LogState first, LogState partition) {
         update(first, keys -> keys.withDeletedEnd(partition.endOffset()));
+        endVersions(partition);
+    }
+
+    /**
+     * Returns whether the topic of a deleted partition may have lost the newest record of a key since the deletion. Nothing has then marked the
+     * older records in that partition, so they would count again.
+     */
+    boolean hasForgottenSinceDeletion(LogState partition, List<LogState> topic) {
+        long deletedLsn = partition.keyMetadata().generation();
+        LogState first = topic.getFirst();
+        return tracks(first)
+                && partition.startOffset() < partition.endOffset()
+                && (first.keyMetadata().generation() > deletedLsn
+                        || topic.stream().anyMatch(log -> log.keyMetadata().forgottenLsn() > deletedLsn));
     }
 
     void endVersions(LogState log) {

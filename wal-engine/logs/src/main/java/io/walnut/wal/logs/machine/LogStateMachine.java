@@ -97,8 +97,16 @@ public final class LogStateMachine {
             applied, clock, listeners, catalog, topicTable, keyState, returned, topicCommands, deletedLogs, trims);
     private final Publishing publishing =
             new Publishing(applied, catalog, topicTable, keyState, returned, topicCommands, deletes);
-    private final Undeletes undeletes =
-            new Undeletes(clock, listeners, cursorCommands, queueCommands, deletedLogs, deletes, publishing);
+    private final Undeletes undeletes = new Undeletes(
+            clock,
+            listeners,
+            cursorCommands,
+            queueCommands,
+            deletedLogs,
+            deletes,
+            publishing,
+            catalog,
+            keyState.metadata);
     private final RestoreCommands restores =
             new RestoreCommands(applied, clock, catalog, index, cursorCommands, publishing);
     private final LogCommands logCommands =

@@ -1,5 +1,6 @@
 package io.walnut.wal.logs.machine;
 
+import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.NameChange;
 import io.walnut.wal.logs.Result;
@@ -9,6 +10,9 @@ import io.walnut.wal.logs.state.Deletion;
 import io.walnut.wal.logs.state.LogState;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.IntStream;
 
 /** Brings back deleted logs. Used by the applying thread. */
 record Undeletes(
@@ -18,7 +22,9 @@ record Undeletes(
         QueueCommands queueCommands,
         DeletedLogs deletedLogs,
         DeleteCommands deletes,
-        Publishing publishing) {
+        Publishing publishing,
+        Catalog catalog,
+        KeyMetadataUpdates keys) {
     /** No consumer could extend a lock while its log was deleted. */
     Result apply(Command.Undelete undelete) {
         if (undelete.timestampMs() == 0) {
@@ -42,6 +48,8 @@ record Undeletes(
         LogState first = deletedLogs.logsOf(deletion.id()).getFirst();
         return publishing
                 .refuse(first, undelete.name(), deletion.partitions(), false)
+                .or(() ->
+                        undelete.checksKeys() ? refuseOlderValues(deletion, first, undelete.name()) : Optional.empty())
                 .orElseGet(() -> {
                     if (!DeletedLogs.named(deletion, first).name().equals(undelete.name())) {
                         deletes.noteFormerNames(deletion);
@@ -58,5 +66,21 @@ record Undeletes(
                     listeners.announce(NameChange.Kind.UNDELETED, undelete.name(), deletion.partitions());
                     return Results.done(all.getFirst());
                 });
+    }
+
+    private Optional<Result> refuseOlderValues(Deletion deletion, LogState log, String name) {
+        if (deletion.partitions() > 0 || !deletion.inTopic() || !log.name().equals(name)) {
+            return Optional.empty();
+        }
+        String topic = LogName.parent(name);
+        List<LogState> others = IntStream.range(0, LogName.partitionNumber(name))
+                .mapToObj(number -> catalog.log(topic + "/" + number))
+                .filter(Objects::nonNull)
+                .toList();
+        return others.isEmpty() || !others.getFirst().topic().declared() || !keys.hasForgottenSinceDeletion(log, others)
+                ? Optional.empty()
+                : TopicCommands.refusal("topic '" + topic + "' has been trimmed, compacted or resized since '" + name
+                        + "' was deleted, so a key could get an older value back, or a gap in its history; bring the log back beside the topic with"
+                        + " --as, or accept that with 'walnut log undelete --force'");
     }
 }

@@ -95,8 +95,9 @@ class QueueCommandsTest {
 
     @Test
     void anUndeleteWithATimeNeedsVersionSix() throws Exception {
-        var undelete = new Command.Undelete(1, "u", true, false, 5);
-        byte[] bytes = HexFormat.of().parseHex("0146" + "0100000000000000" + "010075" + "0100" + "0500000000000000");
+        var undelete = new Command.Undelete(1, "u", true, false, 5, true);
+        byte[] bytes =
+                HexFormat.of().parseHex("0146" + "0100000000000000" + "010075" + "0100" + "0500000000000000" + "01");
         assertThat(undelete.encode()).isEqualTo(ByteBuffer.wrap(bytes));
         assertThat(Command.decode(ByteBuffer.wrap(bytes))).isEqualTo(undelete);
         assertThat(undelete.stateVersion()).isEqualTo(6);
