@@ -210,7 +210,11 @@ final class RaftStart {
                         .orElse(null)));
         interceptors.addAll(members.interceptors());
         interceptors.add(new DivergenceGuard(
-                options.groupDirectory(), lostEntries, storage.terms.fingerprints::of, watchdog::fail));
+                options.groupDirectory(),
+                lostEntries,
+                storage.terms.fingerprints::of,
+                storage.terms.fingerprints::adopt,
+                watchdog::fail));
         interceptors.add(ExpiryClock.answers(() -> Optional.ofNullable(clock)));
         interceptors.add(AccessFilePoll.answers(options.access()));
         interceptors.add(skipping.answers());

@@ -3,11 +3,14 @@ package io.walnut.node.raft;
 import static io.walnut.testing.Await.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.primitives.Longs;
 import io.walnut.node.files.DurableFiles;
+import io.walnut.node.raft.storage.ProgressFile;
 import io.walnut.node.raft.storage.WalRaftLog;
 import io.walnut.node.raft.transport.wire.PeerCall;
 import io.walnut.node.raft.vote.DivergenceGuard;
 import io.walnut.node.raft.vote.LeaderFields;
+import io.walnut.node.raft.vote.TermFingerprint;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -60,6 +63,38 @@ class ReusedTermTest {
     }
 
     @Test
+    void aMemberThatHasGotTheFirstUseInASnapshotStops() throws IOException {
+        try (var cluster = start()) {
+            long term = reuseTerm(cluster, () -> {
+                cluster.submit("lost");
+                purgeLogs(cluster);
+                cluster.start("n3");
+                cluster.awaitEqual();
+                Path file = cluster.groupDirectory("n3").resolve("fingerprints");
+                long firstUse = cluster.node("n3").status().term();
+                await(
+                        "the fingerprint",
+                        () -> TermFingerprint.decode(Longs.asList(new ProgressFile(file).read())).stream()
+                                .anyMatch(each -> each.term() == firstUse
+                                        && each.checksums().size() > 1));
+            });
+            cluster.start("n3");
+            await("the failure", () -> cluster.failures().containsKey("n3"));
+            assertThat(cluster.failures().remove("n3")).hasMessageContaining("term " + term + " was used twice");
+        }
+    }
+
+    private static void purgeLogs(LoopbackCluster cluster) throws IOException {
+        for (String id : REVERTED) {
+            await(() -> cluster.state(id)
+                    .texts()
+                    .equals(cluster.state(cluster.awaitLeader()).texts()));
+            ((WalRaftLog) cluster.node(id).division().getRaftLog())
+                    .purgeAllBefore(cluster.node(id).takeSnapshot());
+        }
+    }
+
+    @Test
     void aMemberThatHasMissedTheDifferenceAndInstalledASnapshotAgreesWithTheOthers() throws IOException {
         try (var cluster = start()) {
             reuseTerm(cluster, true);
@@ -67,10 +102,7 @@ class ReusedTermTest {
                 cluster.submit("later " + i);
             }
             cluster.awaitEqual();
-            for (String id : REVERTED) {
-                ((WalRaftLog) cluster.node(id).division().getRaftLog())
-                        .purgeAllBefore(cluster.node(id).takeSnapshot());
-            }
+            purgeLogs(cluster);
             ignoresFirstTerms = true; // for good, because the leader has fewer than four terms
             cluster.start("n3");
             cluster.awaitEqual();
@@ -93,8 +125,23 @@ class ReusedTermTest {
                         List.of((call, next) -> next.handle(options.nodeId().equals("n3") ? received(call) : call))));
     }
 
-    /** Returns the term. The member n3 has its first use, and is stopped. */
     private long reuseTerm(LoopbackCluster cluster, boolean hasSnapshot) throws IOException {
+        return reuseTerm(cluster, () -> {
+            cluster.start("n3");
+            cluster.submit("lost");
+            cluster.awaitEqual();
+            if (hasSnapshot) {
+                cluster.node("n3").takeSnapshot();
+            }
+        });
+    }
+
+    private interface FirstUse {
+        void run() throws IOException;
+    }
+
+    /** Returns the term. The member n3 has its first use, and is stopped. */
+    private long reuseTerm(LoopbackCluster cluster, FirstUse firstUse) throws IOException {
         cluster.submit("kept");
         cluster.awaitEqual();
         for (String id : cluster.ids()) {
@@ -104,12 +151,7 @@ class ReusedTermTest {
             copy(cluster.directory(id), directory.resolve(id));
         }
         long term = elect(cluster);
-        cluster.start("n3");
-        cluster.submit("lost");
-        cluster.awaitEqual();
-        if (hasSnapshot) {
-            cluster.node("n3").takeSnapshot();
-        }
+        firstUse.run();
         cluster.stop("n3");
 
         long reused = 0;

@@ -14,7 +14,7 @@ import org.apache.ratis.server.protocol.TermIndex;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The fingerprints of the latest terms whose first entries this member has applied. Stored in the file {@code fingerprints}, which may
+ * The fingerprints of the latest terms whose first entries this member has applied, or has got in a snapshot. Stored in the file {@code fingerprints}, which may
  * be missing or incomplete. One thread at a time reports the applied entries; the other methods are thread-safe.
  */
 public final class TermFingerprints {
@@ -83,14 +83,32 @@ public final class TermFingerprints {
 
     private void put(TermFingerprint fingerprint) {
         byTerm.put(fingerprint.term(), fingerprint);
-        if (byTerm.size() > MAX_TERMS) {
-            byTerm.pollFirstEntry();
-        }
+        forgetOldest();
         nextIndex = fingerprint.firstIndex() + fingerprint.checksums().size();
         growing = fingerprint.checksums().size() < TermFingerprint.MAX_CHECKSUMS ? fingerprint : null;
     }
 
-    /** Returns null if this member has not seen the term begin, or has forgotten it. */
+    /**
+     * Takes over a leader's fingerprint of entries that this member has committed. That is how it learns of the terms that began within a
+     * snapshot. What it applies itself takes precedence.
+     */
+    public void adopt(TermFingerprint leaders) {
+        byTerm.merge(
+                leaders.term(),
+                leaders,
+                (own, _) -> own.checksums().size() < leaders.checksums().size() && !own.contradicts(leaders)
+                        ? leaders
+                        : own);
+        forgetOldest();
+    }
+
+    private void forgetOldest() {
+        if (byTerm.size() > MAX_TERMS) {
+            byTerm.pollFirstEntry();
+        }
+    }
+
+    /** Returns null if this member has neither seen the term begin nor adopted it, or has forgotten it. */
     public @Nullable TermFingerprint of(long term) {
         return byTerm.get(term);
     }

@@ -36,6 +36,7 @@ public final class DivergenceGuard implements PeerCall.Interceptor {
     private final Path file;
     private final LostEntryDetector lostEntries;
     private final LongFunction<@Nullable TermFingerprint> fingerprints;
+    private final Consumer<TermFingerprint> adopt;
     private final Consumer<Throwable> stop;
     private final AtomicReference<@Nullable String> finding = new AtomicReference<>();
 
@@ -47,16 +48,19 @@ public final class DivergenceGuard implements PeerCall.Interceptor {
 
     /**
      * @param fingerprints those of this member, by term
+     * @param adopt gets each fingerprint of a leader that covers only committed entries of this member, and contradicts none of its own
      * @param stop stops the member, and must not block
      */
     public DivergenceGuard(
             Path groupDirectory,
             LostEntryDetector lostEntries,
             LongFunction<@Nullable TermFingerprint> fingerprints,
+            Consumer<TermFingerprint> adopt,
             Consumer<Throwable> stop) {
         this.file = groupDirectory.resolve(FILE_NAME);
         this.lostEntries = lostEntries;
         this.fingerprints = fingerprints;
+        this.adopt = adopt;
         this.stop = stop;
     }
 
@@ -125,7 +129,17 @@ public final class DivergenceGuard implements PeerCall.Interceptor {
         if (own != null && VotingRule.checkFingerprint(own, leaders).effect() == Effect.STOP_NODE) {
             diverged("the leader lacks committed entries: term " + own.term() + " was used twice, so its entries from "
                     + own.firstIndex() + " on differ from those of the leader " + leader);
+        } else if (finding.get() == null && !leaders.equals(own) && hasCommitted(leaders)) {
+            adopt.accept(leaders);
         }
+    }
+
+    private boolean hasCommitted(TermFingerprint entries) {
+        TermIndex committed = lostEntries.lastCommitted();
+        return committed != null
+                && committed.getTerm() >= entries.term()
+                && committed.getIndex()
+                        >= entries.firstIndex() + entries.checksums().size() - 1;
     }
 
     private void diverged(String found) {

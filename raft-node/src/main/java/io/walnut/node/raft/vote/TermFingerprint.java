@@ -16,7 +16,7 @@ public record TermFingerprint(long term, long firstIndex, List<Long> checksums) 
     public static final int MAX_CHECKSUMS = 8;
 
     /** Returns whether no log can have both. One of them may have fewer entries. */
-    boolean contradicts(TermFingerprint other) {
+    public boolean contradicts(TermFingerprint other) {
         int common = Math.min(checksums.size(), other.checksums.size());
         return term == other.term
                 && (firstIndex != other.firstIndex
