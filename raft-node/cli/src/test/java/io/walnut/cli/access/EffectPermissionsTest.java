@@ -614,6 +614,25 @@ class EffectPermissionsTest {
     }
 
     @Test
+    void aRightOnTheFirstNumberedLogGivesLaterOnesNoQueueOrEpoch() throws Exception {
+        admin.java.createLog("lodger/0");
+        admin.command("acl add user all --topic lodger/0");
+        List<String> commands = List.of(
+                "queue create lodger work --dead-letter-log free-lodger", "log fence lodger 7", "log declare lodger");
+        for (String command : commands) {
+            assertThatThrownBy(() -> user.command(command)).hasMessageContaining("would inherit this change");
+        }
+        admin.java.createLog("lodger/1");
+        assertThat(admin.java.details("lodger/1").cursors()).isEmpty();
+        assertThat(admin.java.details("lodger/1").writerEpoch()).isZero();
+
+        admin.command("acl add user all --topic lodger");
+        for (String command : commands) {
+            user.command(command);
+        }
+    }
+
+    @Test
     void aConditionRevealsNoDeletedLogThatTheClientMayNotRead() throws Exception {
         LogSettings compacted = LogSettings.KEEP_ALL.withCompactByKey(true);
         byte[] key = {1};

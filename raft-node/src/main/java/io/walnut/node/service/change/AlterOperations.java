@@ -13,6 +13,7 @@ import io.walnut.node.service.log.WebHook;
 import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.node.service.topic.TopicOperations;
+import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
@@ -157,6 +158,10 @@ public final class AlterOperations {
                         .filter(topic -> topic.state().declared())
                         .isEmpty()) {
             requireNoGap(call, series);
+            KnownTopic numbered = replica.topics().find(name).orElse(null);
+            if (numbered != null) {
+                LogCatalog.authorizeLaterLogs(call, ServiceOperation.ALTER, numbered);
+            }
         }
         declare(call, series, isTopic);
     }

@@ -12,6 +12,7 @@ import io.walnut.node.service.log.TopicName;
 import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.node.service.topic.TopicOperations;
+import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
@@ -76,6 +77,10 @@ public final class FenceOperations {
     private void fence(CallContext call, LogSeries series, long epoch) throws ServiceException {
         LogInfo _ = catalog.change(call, ServiceOperation.FENCE, series, 0, () -> {
             leader.requireStateVersion(StateVersion.STORED_TOPICS);
+            KnownTopic numbered = replica.topics().find(series.name()).orElse(null);
+            if (numbered != null) {
+                LogCatalog.authorizeLaterLogs(call, ServiceOperation.FENCE, numbered);
+            }
             return leader.change(new Command.FenceTopic(series, epoch));
         });
     }

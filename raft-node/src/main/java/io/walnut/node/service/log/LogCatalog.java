@@ -11,6 +11,7 @@ import io.walnut.node.service.call.ServiceOperation;
 import io.walnut.node.service.coordinator.ConsumerGroup;
 import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
+import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
@@ -164,6 +165,17 @@ public final class LogCatalog {
         }
         for (int number = from; number < series.count(); number++) {
             call.authorize(operation, series.name() + "/" + number);
+        }
+    }
+
+    /** For a change that later numbered logs would inherit. They may be those of other clients, so the caller needs its permission on all of them. */
+    public static void authorizeLaterLogs(CallContext call, ServiceOperation operation, KnownTopic logs)
+            throws ServiceException {
+        if (!logs.state().declared()
+                && !call.assumingPartitions(true).may(operation, logs.partition(LogSeries.MAX_LOGS - 1))) {
+            throw ServiceException.refused("the logs that are created later as '" + logs.name()
+                    + "/NUMBER' would inherit this change, but the caller's permission does not cover them; name a single log, or ask for the permission on '"
+                    + logs.name() + "'");
         }
     }
 

@@ -226,6 +226,10 @@ public final class QueueOperations {
                 != old.filter(QueueSettings::keepsUnfinished).isPresent()) {
             LogCatalog.authorize(call, ServiceOperation.ALTER, series, 0); // this setting affects retention
         }
+        if (topic.isPresent() && !changes.onlyPauses() && !ofTopic.equals(Optional.of(settings))) {
+            LogCatalog.authorizeLaterLogs(call, ServiceOperation.CONFIGURE_QUEUE, topic.get());
+            LogCatalog.authorizeLaterLogs(call, ServiceOperation.READ, topic.get());
+        }
         leader.requireStateVersion(StateVersion.QUEUES);
         if (!settings.deadLetterLog().isEmpty() && !changes.onlyPauses()) {
             authorizeOtherPartitions(call, series);
