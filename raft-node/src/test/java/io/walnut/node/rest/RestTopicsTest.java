@@ -11,6 +11,8 @@ import io.walnut.client.PartitionedLog;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
+import io.walnut.protocol.v1.DeleteLogRequest;
+import io.walnut.protocol.v1.LogServiceGrpc;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -257,6 +259,26 @@ class RestTopicsTest {
                     .isEqualTo(repeat);
         }
         assertThat(walnut.get(other, bytes("k"))).isEmpty();
+    }
+
+    @Test
+    void aRepeatIsNoConflictIfItsPartitionHasBeenCreatedAgain() throws Exception {
+        create("regrown", "{'partitions': 2}");
+        node.post("batches/regrown", batch(0, 8), "Idempotency-Key", "one").expect(200);
+        long end = walnut.describe("regrown/0").endOffset();
+        walnut.admin()
+                .call(
+                        LogServiceGrpc.getDeleteLogMethod(),
+                        DeleteLogRequest.newBuilder()
+                                .setName("regrown/1")
+                                .setForce(true)
+                                .build());
+        walnut.createLog("regrown/1");
+        assertThat(node.post("batches/regrown", batch(0, 8), "Idempotency-Key", "one")
+                        .expect(404)
+                        .toString())
+                .contains("has been applied");
+        assertThat(walnut.list("regrown/")).extracting(log -> log.endOffset()).containsExactly(end, 0L);
     }
 
     @Test

@@ -112,7 +112,14 @@ final class IdempotencyKeys {
                     "the idempotency key has come into use, or has expired, since the records were routed",
                     0);
         }
-        return conflicts || (key.repeat() && own == null)
+        if (!conflicts && key.repeat() && own == null) {
+            return log.notAppended(
+                    Reason.LOG_NOT_FOUND,
+                    "the request with this idempotency key has been applied, but log '" + log.name()
+                            + "' has been deleted and created again since",
+                    0);
+        }
+        return conflicts
                 ? log.notAppended(
                         Reason.IDEMPOTENCY_CONFLICT,
                         "in the topic of '" + log.name() + "', this idempotency key was used for other records",
