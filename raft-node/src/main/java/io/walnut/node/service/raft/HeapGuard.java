@@ -208,6 +208,11 @@ public final class HeapGuard {
         MemberLimit member = smallest;
         Optional<Kind> refused = member.limit.refuses(state.get(), expected, command);
         if (refused.isPresent()) {
+            // Reservations are upper bounds, so there may be space once their commands are applied.
+            if (member.limit.refuses(state.get(), command).isEmpty()) {
+                throw ServiceException.of(
+                        Code.OVERLOADED, "other requests have reserved the free heap until they are done; try again");
+            }
             throw refusal(member, refused.get(), HeapLimit.seriesBytes(state.get(), command));
         }
         if (command instanceof Command.InitTransactions init

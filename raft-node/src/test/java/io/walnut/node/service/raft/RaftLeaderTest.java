@@ -138,7 +138,9 @@ class RaftLeaderTest {
                 guard.admit(new Command.CreateSeries(0, "a", 15_000, Map.of(), ""), CompletableFuture::new);
         var second = new Command.CreateSeries(0, "b", 15_000, Map.of(), "");
         assertThatThrownBy(() -> guard.admit(second, CompletableFuture::new))
-                .hasMessageContaining("no space for more logs");
+                .as("the state itself has space")
+                .isInstanceOfSatisfying(
+                        ServiceException.class, e -> assertThat(e.code()).isEqualTo(Code.OVERLOADED));
         first.cancel(false);
         assertThat(guard.admit(second, CompletableFuture::new)).isNotDone();
     }
