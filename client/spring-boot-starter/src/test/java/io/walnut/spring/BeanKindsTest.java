@@ -381,13 +381,13 @@ class BeanKindsTest {
     public static class InheritedThroughBridge extends PackagePrivate<Order> {}
 
     static class Lambda {
-        interface Function<T> {
+        interface Annotated<T> {
             @WalnutQueue(log = "${log}", queue = "q")
             void take(Envelope<T> envelope);
         }
 
         @Bean
-        Function<Order> function() {
+        Annotated<Order> annotated() {
             return envelope -> RECEIVED.add(envelope.data());
         }
     }
