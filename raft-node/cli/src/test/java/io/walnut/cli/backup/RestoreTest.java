@@ -289,7 +289,7 @@ class RestoreTest {
                         new Command.SoftDelete(10, series, Command.ANY_OFFSET),
                         new Command.Undelete(1, "a", false, false),
                         new Command.SoftDelete(20, series, Command.ANY_OFFSET),
-                        new Command.Undelete(1, "a", false, false, 30),
+                        new Command.Undelete(1, "a", false, false, 30, false),
                         new Command.ConfigureSeries(series, Map.of(LogPolicy.Setting.MAX_AGE_MS, 0L), null, 40),
                         new Command.Seal("a", 1),
                         new Command.Undelete(7, "b", false, false),
