@@ -135,10 +135,22 @@ final class BatchProcessor {
                     ? finished.get(finished.size() - 1).offset() + 1
                     : 0;
             if (next > cursor) {
-                commit(List.of(), next); // the listener must wait for the end of the call
+                commitBesideCall(next); // the listener must wait for the end of the call
             }
         } finally {
             besideCall.unlock();
+        }
+    }
+
+    /** A repeat after a lost answer finds the cursor moved. As a failure, that would end the lease, and the running call would be repeated. */
+    private void commitBesideCall(long next) {
+        try {
+            commit(List.of(), next);
+        } catch (WalnutException.CursorMoved e) {
+            if (e.cursorOffset() != next) {
+                throw e;
+            }
+            passed(next);
         }
     }
 

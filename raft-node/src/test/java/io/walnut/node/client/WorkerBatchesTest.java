@@ -5,6 +5,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.ClientCall;
+import io.grpc.ClientInterceptor;
+import io.grpc.MethodDescriptor;
 import io.walnut.client.AppendCondition;
 import io.walnut.client.CursorLease;
 import io.walnut.client.DeadLetter;
@@ -119,6 +124,38 @@ class WorkerBatchesTest extends WithNode {
         }
         assertThat(calls).filteredOn(call -> !call.equals("bad")).containsExactly("a", "b", "copied", "c");
         assertThat(values(out)).containsExactly("copied");
+    }
+
+    @Test
+    void aLostAnswerBesideACallDoesNotRepeatItsRecord() {
+        input("quick", "slow");
+        var detour = new Detour();
+        var commits = new AtomicInteger();
+        var losesFirstCommit = new ClientInterceptor() {
+            @Override
+            public <Q, R> ClientCall<Q, R> interceptCall(
+                    MethodDescriptor<Q, R> method, CallOptions options, Channel next) {
+                return method.getFullMethodName().endsWith("/AppendAll") && commits.incrementAndGet() == 1
+                        ? detour.interceptCall(method, options, next)
+                        : next.newCall(method, options);
+            }
+        };
+        detour.loseAnswers();
+        List<String> calls = new CopyOnWriteArrayList<>();
+        try (Walnut lossy = Walnut.builder()
+                        .endpoints(endpoint)
+                        .interceptor(losesFirstCommit)
+                        .build();
+                Worker _ = lossy.worker(in, in).lease(Duration.ofSeconds(3)).startForEach((_, record) -> {
+                    calls.add(text(record));
+                    if (text(record).equals("slow")) {
+                        await("the repeat of the commit", () -> commits.get() >= 2);
+                    }
+                    return List.of();
+                })) {
+            await("the last record", () -> walnut.cursor(in, in).orElse(0) == 2);
+        }
+        assertThat(calls).containsExactly("quick", "slow");
     }
 
     @Test
