@@ -27,12 +27,15 @@ class Outbox {
         // Otherwise a relay whose machine hangs would keep its locks, and stop all others.
         database.sql("set local idle_in_transaction_session_timeout = '1min'").update();
         database.sql("set local tcp_user_timeout = '1min'").update();
-        List<Row> rows = database.sql("select * from outbox order by position limit 500 for update")
-                .query(Row.class)
+        List<Long> positions = database.sql("select position from outbox order by position limit 500 for update")
+                .query(Long.class)
                 .list();
-        for (Row row : rows) {
+        for (long position : positions) { // one row at a time, because 500 large ones would not fit into the heap
+            Row row = database.sql("delete from outbox where position = ? returning *")
+                    .param(position)
+                    .query(Row.class)
+                    .single();
             walnut.append("customers", row.key(), row.value(), AppendCondition.idempotencyKey(row.id()));
-            database.sql("delete from outbox where position = ?").param(row.position()).update();
         }
     }
 }
