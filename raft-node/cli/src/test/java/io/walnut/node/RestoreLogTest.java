@@ -214,6 +214,30 @@ class RestoreLogTest {
     }
 
     @Test
+    void aCopyOfACopyKnowsWhatItSharesWithEachSource() throws Exception {
+        long first = walnut.createLog("first").id();
+        walnut.append("first", record("a"));
+        backUp();
+        restore(0, "first", "second");
+        walnut.append("first", record("only in the first"), record("only in the first"));
+        walnut.append("second", record("b"));
+        backUp();
+        restore(0, "second", "third");
+        restore(0, "first", "sibling");
+
+        var logs =
+                cluster.node(cluster.leader()).member().logs().pages().state().logs();
+        long third = walnut.describe("third").id();
+        assertThat(logs.sharedEnd(third, third)).isEqualTo(Long.MAX_VALUE);
+        assertThat(logs.sharedEnd(third, walnut.describe("second").id())).isEqualTo(2);
+        assertThat(logs.sharedEnd(third, first)).isEqualTo(1);
+        assertThat(logs.sharedEnd(first, third)).isEqualTo(1);
+        assertThat(logs.sharedEnd(third, walnut.describe("sibling").id())).isEqualTo(1);
+        assertThat(logs.sharedEnd(third, 0)).as("for an offset of 0.5.0").isEqualTo(1);
+        assertThat(logs.sharedEnd(third, walnut.createLog("foreign").id())).isZero();
+    }
+
+    @Test
     void aRestoreDoesNotCopyTheIdempotencyKeysOfEarlierRestoresAgain() throws Exception {
         walnut.createLog("repeated");
         Instant first = walnut.append("repeated", AppendCondition.idempotencyKey("1"), keyed("value"))

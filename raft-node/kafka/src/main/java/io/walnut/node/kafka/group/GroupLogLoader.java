@@ -127,7 +127,7 @@ final class GroupLogLoader implements CoordinatorLoader<CoordinatorRecord> {
             return GroupRecord.decode(
                             Utils.toArray(Objects.requireNonNull(view.key())),
                             view.deletes() ? null : Utils.toArray(view.value()))
-                    .with(new OffsetLogs.Commit(logId[0], timeMs));
+                    .with(new OffsetLogs.Commit(logId[0], logId[0] == 0 ? timeMs : Long.MAX_VALUE));
         } catch (RuntimeException e) {
             throw new IllegalStateException(
                     "found an unknown record at offset " + offset + " of log '" + Groups.LOG_NAME

@@ -102,10 +102,11 @@ final class OffsetLogs {
     }
 
     private long sharedEnd(LogInfo log, Commit commit) {
-        if (commit.logId == 0) {
-            return log.createdMs() > commit.timeMs ? 0 : Long.MAX_VALUE;
+        if (commit.logId == log.id() || commit.equals(Commit.UNKNOWN)) {
+            return Long.MAX_VALUE;
         }
-        return service.coordinators().sharedEnd(log.id(), commit.logId);
+        // A restored log has the time of creation of its source.
+        return log.createdMs() > commit.timeMs ? 0 : service.coordinators().sharedEnd(log.id(), commit.logId);
     }
 
     /** Moves back each offset that would skip records of a new log. */

@@ -81,7 +81,7 @@ final class TaggedFields {
                                     70,
                                     LogState::hasStoredOrigin,
                                     TaggedFields::writeOrigin,
-                                    (in, log) -> log.setOrigin(new LogOrigin(in.varint(), readNumbers(in))))))
+                                    TaggedFields::readOrigin)))
             .sorted(Comparator.comparingInt(Field::tag))
             .toList();
 
@@ -163,7 +163,20 @@ final class TaggedFields {
 
     private static void writeOrigin(DataOutputStream out, LogState log) throws IOException {
         putVarint(out, log.origin().endOffset());
-        putNumbers(out, log.origin().logIds());
+        putVarint(out, log.origin().sources().size());
+        for (LogOrigin.Source source : log.origin().sources()) {
+            putVarint(out, source.logId());
+            putVarint(out, source.sharedEnd());
+        }
+    }
+
+    private static void readOrigin(ImageInput in, LogState log) throws IOException, MalformedException {
+        long endOffset = in.varint();
+        List<LogOrigin.Source> sources = new ArrayList<>();
+        for (long left = in.varint(); left != 0; left--) {
+            sources.add(new LogOrigin.Source(in.varint(), in.varint()));
+        }
+        log.setOrigin(new LogOrigin(endOffset, sources));
     }
 
     private static void putNumbers(DataOutputStream out, List<Long> numbers) throws IOException {

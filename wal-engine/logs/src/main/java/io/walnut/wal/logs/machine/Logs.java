@@ -17,6 +17,7 @@ import io.walnut.wal.logs.state.LogOrigin;
 import io.walnut.wal.logs.state.LogState;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -176,24 +177,31 @@ public final class Logs implements LogSeries.Logs {
         return new RestoredRecords(origin.endOffset(), originals);
     }
 
-    /** Returns the offset below which a log has the same records as another one, or {@code Long.MAX_VALUE} if it is that log. */
-    public long sharedEnd(long logId, long formerId) {
-        LogState log = catalog.byId.get(logId);
-        if (log == null || logId == formerId) {
-            return Long.MAX_VALUE;
+    /**
+     * Returns the offset below which a log has the same records as another one, or {@code Long.MAX_VALUE} if it is that log.
+     *
+     * @param otherId 0 for the log itself or any of which it is a copy
+     */
+    public long sharedEnd(long logId, long otherId) {
+        Map<Long, Long> own = sharedEnds(logId);
+        if (otherId == 0) {
+            return Collections.min(own.values());
         }
-        LogOrigin origin = log.origin();
-        if (origin.logIds().contains(formerId)) {
-            return origin.endOffset();
+        return sharedEnds(otherId).entrySet().stream()
+                .mapToLong(common -> Math.min(common.getValue(), own.getOrDefault(common.getKey(), 0L)))
+                .max()
+                .orElse(0);
+    }
+
+    /** Returns the ends of the records that a log has in common with itself and its sources, by their ids. */
+    private Map<Long, Long> sharedEnds(long logId) {
+        Map<Long, Long> ends = new HashMap<>();
+        LogState log = catalog.byId.stored(logId);
+        if (log != null) {
+            log.origin().sources().forEach(source -> ends.put(source.logId(), source.sharedEnd()));
         }
-        LogState former = catalog.byId.stored(formerId);
-        LogOrigin other = former == null ? LogOrigin.NONE : former.origin();
-        if (other.logIds().contains(logId)) {
-            return other.endOffset();
-        }
-        return Collections.disjoint(origin.logIds(), other.logIds())
-                ? 0
-                : Math.min(origin.endOffset(), other.endOffset());
+        ends.put(logId, Long.MAX_VALUE);
+        return ends;
     }
 
     private long createdMs(LogState log) {

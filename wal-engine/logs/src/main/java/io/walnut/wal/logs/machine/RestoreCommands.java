@@ -125,11 +125,7 @@ record RestoreCommands(
     }
 
     private static LogOrigin originOfCopy(LogState source) {
-        return new LogOrigin(
-                source.endOffset(),
-                Stream.concat(source.origin().logIds().stream(), Stream.of(source.id))
-                        .distinct()
-                        .toList());
+        return source.origin().ofCopy(source.id, source.endOffset());
     }
 
     /** Called when the state begins to store origins. Records that restored logs get from then on are their own. */

@@ -647,7 +647,7 @@ public final class LogState extends BatchIndex {
         if (extras == null || extras.keyScopes.isEmpty()) {
             return LogOrigin.NONE;
         }
-        return hasStoredOrigin() ? extras.origin : new LogOrigin(endOffset(), extras.keyScopes.subList(0, 1));
+        return hasStoredOrigin() ? extras.origin : LogOrigin.NONE.ofCopy(extras.keyScopes.getFirst(), endOffset());
     }
 
     public synchronized boolean hasStoredOrigin() {
