@@ -331,7 +331,7 @@ public final class GroupOperations {
         if (only.isEmpty()) {
             if (target instanceof OffsetSpec.Exact && group.positions().size() > 1) {
                 throw ServiceException.invalid("an offset belongs to one log, but group '" + Printable.of(name)
-                        + "' reads " + group.positions().size() + "; name one of them, as with --log");
+                        + "' reads " + group.positions().size() + " logs; name one of them, as with --log");
             }
             for (String read : scopes(group, target)) {
                 LogSeries log = lookup.resolve(call, TopicName.of(read), Consistency.LOCAL);

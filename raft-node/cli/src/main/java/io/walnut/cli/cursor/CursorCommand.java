@@ -168,9 +168,7 @@ public final class CursorCommand implements Runnable {
             walnut.commitCursor(new CursorMove(
                     logs.getFirst(), cursor, expected == null ? -1 : expected, offset, 0, logId == null ? 0 : logId));
             if (cancelled > 0) {
-                terminal.err()
-                        .println("walnut: this move cancels the redelivery of " + cancelled
-                                + " records; their dead letters remain");
+                GroupCommand.warnOfCancellation(terminal, cursor, cancelled);
             }
             // Another client may have moved or removed the cursor since; the row shows an offset and the lag at that
             // offset.

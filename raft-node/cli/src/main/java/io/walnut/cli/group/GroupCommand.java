@@ -322,9 +322,14 @@ public final class GroupCommand implements Runnable {
                     .mapToLong(ConsumerGroups.Position::toRedeliver)
                     .sum();
             if (cancelled > 0) {
+                warnOfCancellation(terminal, group, cancelled);
+            }
+            if (group.startsWith(LetterCommand.CURSOR_PREFIX)
+                    && moves.stream().anyMatch(move -> move.to() < move.from().orElse(0))) {
                 terminal.err()
-                        .println("walnut: this seek cancels the redelivery of " + cancelled
-                                + " records; their dead letters remain");
+                        .println(
+                                "walnut: the next 'group redeliver' or 'group replay' uses all letters from there on again, also those whose records"
+                                        + " the group has processed since; limit it with --before-time");
             }
             noteDryRun();
         }
@@ -386,6 +391,15 @@ public final class GroupCommand implements Runnable {
             warnOfRemoval(terminal, group);
             client.output.print(terminal, row(List.of("removed"), group));
         }
+    }
+
+    /** Says that a move of a group has cancelled redeliveries, and how to request them again. */
+    public static void warnOfCancellation(Terminal terminal, String group, long records) {
+        terminal.err()
+                .println("walnut: this move cancels the redelivery of " + records
+                        + " records; their dead letters remain, but count as used. To use them again, find their offsets with 'walnut read', and run"
+                        + " 'walnut group seek " + ShellWord.of(LetterCommand.CURSOR_PREFIX + group)
+                        + " OFFSET --log DEAD_LETTER_LOG'");
     }
 
     /** Says what the removal of a cursor means, if it has marked the used dead letters. */

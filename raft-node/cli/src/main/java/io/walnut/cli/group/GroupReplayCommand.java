@@ -101,7 +101,9 @@ final class GroupReplayCommand extends LetterCommand {
     }
 
     private void requireHarmless(LogDetails source) throws BadInputException {
-        String advice = "replay them into another log with --to, or add --force";
+        // --force does not let a record into a history again.
+        String advice =
+                "replay them into another log with --to" + (source.settings().indexKeys() ? "" : ", or add --force");
         String name = source.log().name();
         if (source.settings().compactByKey()) {
             throw new BadInputException(
@@ -112,7 +114,7 @@ final class GroupReplayCommand extends LetterCommand {
                 .findFirst();
         if (other.isPresent()) {
             throw new BadInputException("group '" + other.get() + "' also reads log '" + name
-                    + "', and would get the records a second time; use 'walnut group redeliver', " + advice);
+                    + "', and would get the records a second time; use 'walnut group redeliver', or " + advice);
         }
     }
 

@@ -81,6 +81,6 @@ record Undeletes(
                 ? Optional.empty()
                 : TopicCommands.refusal("topic '" + topic + "' has been trimmed, compacted or resized since '" + name
                         + "' was deleted, so a key could get an older value back, or a gap in its history; bring the log back beside the topic with"
-                        + " --as, or accept that with 'walnut log undelete --force'");
+                        + " --as, or accept that with 'walnut log undelete " + name + " --force'");
     }
 }
