@@ -91,7 +91,12 @@ public final class Cursors {
         if (rereads.isEmpty()) {
             rereads = new TreeMap<>();
         }
-        rereads.put(cursor, reread.after(rereads.getOrDefault(cursor, List.of())));
+        rereads.put(storedName(cursor), reread.after(rereads.getOrDefault(cursor, List.of())));
+    }
+
+    /** Returns the object that already holds the name of a cursor, because {@link #heapBytes} counts each name once. */
+    private String storedName(String cursor) {
+        return byName.containsKey(cursor) ? Objects.requireNonNull(byName.ceilingKey(cursor)) : cursor;
     }
 
     /** Returns the queues, sorted by name. Call {@link #follow} after changing one. */
@@ -104,7 +109,7 @@ public final class Cursors {
         if (queues.isEmpty()) {
             queues = new TreeMap<>();
         }
-        queues.put(name, queue);
+        queues.put(storedName(name), queue);
         put(name, get(name).withRedeliveries(OffsetRanges.NONE, get(name).movedMs()));
     }
 
