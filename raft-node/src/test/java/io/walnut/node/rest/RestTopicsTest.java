@@ -262,7 +262,7 @@ class RestTopicsTest {
     }
 
     @Test
-    void aRepeatIsNoConflictIfItsPartitionHasBeenCreatedAgain() throws Exception {
+    void aRepeatIsToldThatItsPartitionHasBeenCreatedAgain() throws Exception {
         create("regrown", "{'partitions': 2}");
         node.post("batches/regrown", batch(0, 8), "Idempotency-Key", "one").expect(200);
         long end = walnut.describe("regrown/0").endOffset();
@@ -275,9 +275,9 @@ class RestTopicsTest {
                                 .build());
         walnut.createLog("regrown/1");
         assertThat(node.post("batches/regrown", batch(0, 8), "Idempotency-Key", "one")
-                        .expect(404)
+                        .expect(422)
                         .toString())
-                .contains("has been applied");
+                .contains("created again", "has been applied");
         assertThat(walnut.list("regrown/")).extracting(log -> log.endOffset()).containsExactly(end, 0L);
     }
 

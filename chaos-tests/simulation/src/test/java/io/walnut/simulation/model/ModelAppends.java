@@ -165,7 +165,6 @@ final class ModelAppends {
                 .may(key != null, Reason.TOO_MANY_KEYS)
                 // The writer judges the key of a topic, because the command has only a hash of all its records.
                 .may(hasTopicKey(item), Reason.ROUTE_CHANGED)
-                .may(hasTopicKey(item), Reason.LOG_NOT_FOUND)
                 .may(hasTopicKey(item), Reason.IDEMPOTENCY_CONFLICT);
         KeyedBatch first = key == null ? null : keyed.get(key.id());
         long repeats = -1;

@@ -492,7 +492,9 @@ public final class GrowingMap implements Activity {
         }
         // partitions.md: a repeat fails "if a partition that got its records has been deleted since".
         // Bug: any-deletion-ends-repeats.
-        if (reply.code() == Code.LOG_NOT_FOUND && countCopies(records) == before && hasLostALogOf(first)) {
+        if ((reply.code() == Code.LOG_NOT_FOUND || reply.code() == Code.IDEMPOTENCY_CONFLICT)
+                && countCopies(records) == before
+                && hasLostALogOf(first)) {
             return;
         }
         // upgrades.md: "Using a key again with other records is not always refused."

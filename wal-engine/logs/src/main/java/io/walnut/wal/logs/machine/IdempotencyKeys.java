@@ -114,9 +114,8 @@ final class IdempotencyKeys {
         }
         if (!conflicts && key.repeat() && own == null) {
             return log.notAppended(
-                    Reason.LOG_NOT_FOUND,
-                    "the request with this idempotency key has been applied, but log '" + log.name()
-                            + "' has been deleted and created again since",
+                    Reason.IDEMPOTENCY_CONFLICT,
+                    "log '" + log.name() + "' has been deleted and created again since this idempotency key was used",
                     0);
         }
         return conflicts
