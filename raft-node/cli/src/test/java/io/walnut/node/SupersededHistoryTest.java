@@ -134,6 +134,23 @@ class SupersededHistoryTest {
         assertThat(history()).containsExactly("a", "c");
     }
 
+    @Test
+    void aNewNameOfTheTopicDoesNotAvoidThatRefusal() {
+        walnut.append("t/2", put("a"));
+        deleteLastPartition();
+        var partition = walnut.listDeleted("t/2").getFirst();
+        walnut.append("t/1", put("b"));
+        walnut.trim("t/1", 1);
+        walnut.delete("t");
+        walnut.undelete(
+                walnut.listDeleted("t").stream()
+                        .filter(log -> log.name().equals("t"))
+                        .findAny()
+                        .orElseThrow(),
+                "u");
+        assertThatThrownBy(() -> walnut.undelete(partition, "u/2")).hasMessageContaining("a gap in its history");
+    }
+
     private void deleteLastPartition() {
         walnut.admin()
                 .call(

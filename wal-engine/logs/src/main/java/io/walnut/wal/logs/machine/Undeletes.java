@@ -69,7 +69,9 @@ record Undeletes(
     }
 
     private Optional<Result> refuseOlderValues(Deletion deletion, LogState log, String name) {
-        if (deletion.partitions() > 0 || !deletion.inTopic() || !log.name().equals(name)) {
+        if (deletion.partitions() > 0
+                || !deletion.inTopic()
+                || LogName.partitionNumber(log.name()) != LogName.partitionNumber(name)) {
             return Optional.empty();
         }
         String topic = LogName.parent(name);
@@ -79,8 +81,9 @@ record Undeletes(
                 .toList();
         return others.isEmpty() || !others.getFirst().topic().declared() || !keys.hasForgottenSinceDeletion(log, others)
                 ? Optional.empty()
-                : TopicCommands.refusal("topic '" + topic + "' has been trimmed, compacted or resized since '" + name
-                        + "' was deleted, so a key could get an older value back, or a gap in its history; bring the log back beside the topic with"
-                        + " --as, or accept that with 'walnut log undelete " + name + " --force'");
+                : TopicCommands.refusal(
+                        "topic '" + topic + "' has been trimmed, compacted or resized since '" + log.name()
+                                + "' was deleted, so a key could get an older value back, or a gap in its history; bring the log back beside the topic with"
+                                + " --as, or accept that with --force");
     }
 }
