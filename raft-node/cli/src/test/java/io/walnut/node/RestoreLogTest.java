@@ -209,7 +209,7 @@ class RestoreLogTest {
         assertThat(walnut.list("target/")).hasSize(3);
         restore(0, "source/0", "target/1");
         assertThat(content(walnut, "target/1")).isEqualTo(content(walnut, "source/0"));
-        walnut.commitCursor("target/1", "kafka/readers", 1);
+        walnut.commitCursor("target/1", "kafka/readers", 0);
         assertThat(restore(1, "source/0", "target/0")).contains("'kafka/readers' lose its offsets");
     }
 

@@ -163,8 +163,7 @@ public final class RestoreOperations {
                 .orElse(null);
         for (int number = 1; topic != null && number < topic.partitions(); number++) {
             for (var cursor : replica.cursors(topic.partition(number)).entrySet()) {
-                if (cursor.getKey().startsWith(ConsumerGroup.KAFKA_PREFIX)
-                        && cursor.getValue().offset() > 0) {
+                if (cursor.getKey().startsWith(ConsumerGroup.KAFKA_PREFIX)) {
                     throw ServiceException.refused("a new '" + target.name + "' would make '" + cursor.getKey()
                             + "' lose its offsets in the other partitions; choose another name with --as, and copy the records with"
                             + " 'walnut read NAME --output jsonl | walnut append " + target.name
