@@ -210,7 +210,9 @@ public final class Restore implements AutoCloseable {
                     }
                     throw e;
                 }
-                boolean reaches = (point.isPassed() || next.completeMs() >= time.toEpochMilli())
+                // A backup with --allow-stale does not say how far it is complete.
+                boolean agrees = confirms && next.completeMs() == 0 && !made.isBefore(time);
+                boolean reaches = (point.isPassed() || next.completeMs() >= time.toEpochMilli() || agrees)
                         && ids.stream()
                                 .skip(position + 1L)
                                 .noneMatch(id -> id.time().isBefore(made));
