@@ -412,6 +412,7 @@ public final class Model {
             }
             case Command.GrowSeries(long _, LogSeries series, int count) -> {
                 List<ModelLog> before = partitions(series);
+                topics.adoptQueues(before.getFirst());
                 addPartitions(series.name(), series.count(), count, topics.inherited(before));
                 IntStream.range(series.count(), count)
                         .forEach(number -> topics.grown(before, existing(series.logName(number))));

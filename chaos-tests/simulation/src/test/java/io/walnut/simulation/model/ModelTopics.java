@@ -151,6 +151,7 @@ public final class ModelTopics {
     void declareByHand(ModelLog first, boolean declared) {
         Topic topic = entry(first);
         if (topic.declared != declared) {
+            adoptQueues(first);
             topic.declaredIndex = model.index();
             topic.wasUndeclared |= !declared;
             declare(first, declared);
@@ -397,6 +398,23 @@ public final class ModelTopics {
 
     /** A queue, or a change of its settings, belongs to the topic when the last partition gets it. */
     void queueConfigured(ModelLog log, String queue) {
+        if (!keepsQueuesApart(log)) {
+            adoptQueue(log, queue);
+        }
+    }
+
+    private boolean keepsQueuesApart(ModelLog log) {
+        return model.version() >= StateVersion.SEPARATE_QUEUES && !isDeclared(log);
+    }
+
+    /** partitions.md: numbered logs pass on the queues that each has got "only from a `log grow` or `log declare` on". */
+    void adoptQueues(ModelLog first) {
+        if (keepsQueuesApart(first)) {
+            List.copyOf(model.queues.of(first)).forEach(queue -> adoptQueue(first, queue));
+        }
+    }
+
+    private void adoptQueue(ModelLog log, String queue) {
         List<ModelLog> all = partitionsWith(log);
         of(log).filter(_ -> allHave(all, queue)).ifPresent(topic -> {
             if (!topic.queues.containsKey(queue)

@@ -622,9 +622,14 @@ class EffectPermissionsTest {
         for (String command : commands) {
             assertThatThrownBy(() -> user.command(command)).hasMessageContaining("would inherit this change");
         }
+        user.command("queue create lodger/0 work --dead-letter-log free-lodger");
         admin.java.createLog("lodger/1");
         assertThat(admin.java.details("lodger/1").cursors()).isEmpty();
         assertThat(admin.java.details("lodger/1").writerEpoch()).isZero();
+
+        admin.command("queue create lodger/1 work");
+        admin.command("log grow lodger 3");
+        assertThat(admin.java.details("lodger/2").cursors()).containsKey("work");
 
         admin.command("acl add user all --topic lodger");
         for (String command : commands) {

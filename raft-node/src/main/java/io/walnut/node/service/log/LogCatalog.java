@@ -219,6 +219,10 @@ public final class LogCatalog {
                 series.count(),
                 () -> {
                     guard.checkNewPartitions(series.name(), series.count(), newCount);
+                    KnownTopic numbered = replica.topics().find(series.name()).orElse(null);
+                    if (numbered != null) {
+                        authorizeLaterLogs(call, ServiceOperation.CREATE, numbered);
+                    }
                     return add(new Command.GrowSeries(leader.nowMs(), series, newCount));
                 });
         try {

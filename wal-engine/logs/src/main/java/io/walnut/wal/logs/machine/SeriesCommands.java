@@ -54,14 +54,15 @@ record SeriesCommands(
         var grown = new LogSeries(old.name(), old.firstLogId(), grow.newCount());
         return withLogs(
                 old,
-                logs -> topicCommands
-                        .refuseGrowth(logs.getFirst(), grow.newCount())
+                logs -> TopicCommands.refuseGrowth(old.name(), topicCommands.withCommonQueues(logs), grow.newCount())
                         .orElseGet(() -> {
                             LogState first = logs.getFirst();
                             boolean stored = topicTable.areStored();
                             Map<Setting, Long> settings = topicCommands.settingsOfNew(first, logs);
                             long epoch = stored ? topicCommands.writerEpoch(logs) : Command.NO_EPOCH;
+                            TopicState topic = topicCommands.withCommonQueues(logs);
                             Result result = add(grown, old.count(), grow.timestampMs(), (log, _) -> {
+                                topicCommands.store(first, topic);
                                 log.configure(settings);
                                 topicCommands.equip(first, log, epoch);
                             });

@@ -3,6 +3,7 @@ package io.walnut.wal.logs.machine;
 import io.walnut.wal.logs.Boundaries;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy.Setting;
+import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.StateVersion;
@@ -198,7 +199,7 @@ record TopicCommands(
         return refuseGrowth(LogName.parent(first.name()), first.topic(), partitions);
     }
 
-    private static Optional<Result> refuseGrowth(String name, TopicState topic, int partitions) {
+    static Optional<Result> refuseGrowth(String name, TopicState topic, int partitions) {
         return topic.queueAgainst(partitions)
                 .flatMap(queue -> refusal("topic '" + name + "' would have " + partitions
                         + " partitions, but its queue '" + queue + "' can have at most "
@@ -493,9 +494,34 @@ record TopicCommands(
         }
     }
 
+    /** Numbered logs may belong to different clients, so the queue of one must not become that of the later ones. */
+    boolean keepsQueuesApart(LogState first) {
+        return applied.version() >= StateVersion.SEPARATE_QUEUES
+                && !first.topic().declared();
+    }
+
+    /** Returns the topic with the queues that all numbered logs have, for a command that treats them as its partitions. */
+    TopicState withCommonQueues(List<LogState> logs) {
+        LogState first = logs.getFirst();
+        TopicState topic = first.topic();
+        if (keepsQueuesApart(first)) {
+            for (var queue : new TreeMap<>(first.queues()).entrySet()) {
+                QueueSettings settings = queue.getValue().settings();
+                boolean isNew = !topic.queues().containsKey(queue.getKey());
+                if (logs.stream()
+                        .map(log -> log.queues().get(queue.getKey()))
+                        .allMatch(own -> own != null && (isNew || own.settings().equals(settings)))) {
+                    topic = topic.withQueue(queue.getKey(), settings);
+                }
+            }
+        }
+        return topic;
+    }
+
     Result declare(List<LogState> partitions, boolean declared) {
         LogState first = partitions.getFirst();
         if (declared != first.topic().declared()) {
+            store(first, withCommonQueues(partitions));
             keyState.metadata.endVersions(first);
             store(
                     first,

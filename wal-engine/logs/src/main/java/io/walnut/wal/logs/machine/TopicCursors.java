@@ -91,6 +91,7 @@ record TopicCursors(
         QueueSettings settings = first == null ? null : settings(first, queue);
         if (first == null
                 || settings == null
+                || topicCommands.keepsQueuesApart(first)
                 || settings.equals(first.topic().queues().get(queue))) {
             return;
         }
