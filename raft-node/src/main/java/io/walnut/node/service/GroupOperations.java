@@ -7,6 +7,7 @@ import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.change.DeleteOperations;
 import io.walnut.node.service.coordinator.ConsumerGroup;
 import io.walnut.node.service.coordinator.KafkaGroups;
 import io.walnut.node.service.coordinator.ShareQueues;
@@ -66,6 +67,7 @@ public final class GroupOperations {
     private final TopicOperations topics;
     private final CursorOperations cursors;
     private final QueueOperations queues;
+    private final DeleteOperations deletes;
     private volatile @Nullable KafkaGroups kafka;
 
     /** A part of a listing. {@code nextAfter} is the value of {@code after} for the next page, or empty. */
@@ -82,7 +84,9 @@ public final class GroupOperations {
             LogCatalog catalog,
             TopicOperations topics,
             CursorOperations cursors,
-            QueueOperations queues) {
+            QueueOperations queues,
+            DeleteOperations deletes) {
+        this.deletes = deletes;
         this.queues = queues;
         this.replica = replica;
         this.leader = leader;
@@ -96,6 +100,7 @@ public final class GroupOperations {
     public void include(KafkaGroups groups) {
         kafka = groups;
         shares.include(groups);
+        deletes.include(groups);
         cursors.checkRemovalsWith((call, cursor) -> requireNoShareMembers(call, ServiceOperation.DELETE_GROUP, cursor));
     }
 

@@ -160,7 +160,7 @@ public final class NodeService implements AutoCloseable {
                 config.limits().entryBytes());
         this.jobs = new JobOperations(replica, leader, lookup, shares, wait, quotas, queues, appends, tails, metrics);
         this.deadLetters = new DeadLetters(replica, leader, names, config, new AppendMeter(metrics));
-        this.groups = new GroupOperations(replica, leader, lookup, shares, catalog, topics, cursors, queues);
+        this.groups = new GroupOperations(replica, leader, lookup, shares, catalog, topics, cursors, queues, deletes);
         this.lag = new LagOperations(replica, calls, environment, config.cursorsInMetrics());
         this.failures = new WorkerFailures(replica, leader, shares, calls);
         metrics.seriesOfLogs(

@@ -231,6 +231,11 @@ final class StandInCoordinator implements KafkaGroups {
     }
 
     @Override
+    public Optional<String> groupReading(CallContext call, String log) {
+        return Optional.empty();
+    }
+
+    @Override
     public Optional<String> shareGroupWithHash(CallContext call, String queue) {
         return Optional.empty();
     }

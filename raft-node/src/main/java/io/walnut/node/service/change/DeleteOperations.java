@@ -8,6 +8,7 @@ import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.CallRunner;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceOperation;
+import io.walnut.node.service.coordinator.KafkaGroups;
 import io.walnut.node.service.log.LogCatalog;
 import io.walnut.node.service.log.LogLookup;
 import io.walnut.node.service.log.PartitionGuard;
@@ -31,6 +32,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.ToLongFunction;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /** Deletes logs and topics. {@code DeletedLogOperations} brings them back. Thread-safe. */
 public final class DeleteOperations {
@@ -45,6 +47,7 @@ public final class DeleteOperations {
     private final SupersedingMarks marks;
     private final BoundedWait wait;
     private final CallRunner calls;
+    private volatile @Nullable KafkaGroups kafka;
 
     public DeleteOperations(
             LogReplica replica,
@@ -73,8 +76,25 @@ public final class DeleteOperations {
             ArgumentChecks.checkLogName(name);
             LogInfo log = lookup.atLeader(call, name, logId);
             guard.checkDeletion(call.caller(), name, force);
+            requireNoKafkaConsumers(call, name);
             return wait.forChange(call, submit(call, log));
         });
+    }
+
+    public void include(KafkaGroups groups) {
+        kafka = groups;
+    }
+
+    /** Kafka's topics never shrink. Its consumers would fail, or keep their position in the next log of that name. */
+    private void requireNoKafkaConsumers(CallContext call, String log) throws ServiceException {
+        KafkaGroups groups = kafka;
+        if (groups != null
+                && LogName.partitionNumber(log) > 0
+                && groups.groupReading(call, log).isPresent()) {
+            throw ServiceException.refused("log '" + log
+                    + "' is a partition for a Kafka group that has live members, which cannot cope with its deletion;"
+                    + " stop them first, or trim the log instead. 'walnut group ls' lists the groups");
+        }
     }
 
     /** Deletes a log, or all partitions of a topic at once. Refuses numbered logs that were created one by one. */

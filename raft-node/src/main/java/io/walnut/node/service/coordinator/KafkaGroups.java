@@ -30,6 +30,9 @@ public interface KafkaGroups {
     /** Returns the share group whose name is hashed in the name of this queue, without a check of permissions. */
     Optional<String> shareGroupWithHash(CallContext call, String queue) throws ServiceException;
 
+    /** Returns a consumer group that has live members, one of which has or may get a log, without a check of permissions. */
+    Optional<String> groupReading(CallContext call, String log) throws ServiceException;
+
     /** Sets offsets by log. Fails if the group has members. */
     void commit(CallContext call, String group, Map<String, Long> offsets) throws ServiceException;
 

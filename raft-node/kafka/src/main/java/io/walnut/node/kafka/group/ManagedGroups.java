@@ -125,6 +125,39 @@ final class ManagedGroups implements KafkaGroups {
                         .findAny());
     }
 
+    @Override
+    public Optional<String> groupReading(CallContext call, String log) throws ServiceException {
+        Topic topic = topics.topicOf(log).orElse(null);
+        if (topic == null || catalog.find(Groups.LOG_NAME).isEmpty()) {
+            return Optional.empty();
+        }
+        return ask(call, false, coordinator -> {
+            var listed = coordinator.ask(kafka -> kafka.listGroups(Groups.OWN_REQUEST, new ListGroupsRequestData()));
+            Errors.forCode(listed.errorCode()).maybeThrow();
+            for (var group : listed.groups()) {
+                State state = new State(new ArrayList<>(), new HashMap<>(), new HashMap<>());
+                if (!group.groupState().equals("Empty")
+                        && (addConsumerMembers(coordinator, group.groupId(), state)
+                                || addClassicMembers(coordinator, group.groupId(), state))) {
+                    // During a rebalance, the log may have no owner.
+                    boolean reads = state.owners().keySet().stream()
+                                    .anyMatch(owned -> topics.topicOf(owned).equals(Optional.of(topic)))
+                            || (state.owners().isEmpty() && hasOffsetIn(coordinator, group.groupId(), topic));
+                    if (reads) {
+                        return Optional.of(group.groupId());
+                    }
+                }
+            }
+            return Optional.empty();
+        });
+    }
+
+    private static boolean hasOffsetIn(EmbeddedCoordinator coordinator, String group, Topic topic)
+            throws ServiceException {
+        return fetch(coordinator, group, null).stream()
+                .anyMatch(stored -> stored.name().equals(topic.name()));
+    }
+
     /**
      * Returns the share groups that use a queue. Scans all groups, because the queue's name may contain only a hash of the group's name.
      */

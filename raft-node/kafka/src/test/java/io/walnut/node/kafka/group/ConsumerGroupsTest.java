@@ -338,6 +338,24 @@ class ConsumerGroupsTest {
                 .isEqualTo("2");
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"classic", "consumer"})
+    @Tag("full")
+    void aTopicDoesNotShrinkUnderItsConsumers(String protocol) {
+        String topic = "shrinking-" + protocol;
+        createTopic(admin, topic, 2);
+        try (var consumer = member(topic, protocol)) {
+            consumer.subscribe(List.of(topic));
+            await("it has both partitions", () -> assignment(consumer).size() == 2);
+            assertThatThrownBy(() -> deletePartition(topic + "/1")).hasMessageContaining("has live members");
+        }
+        deletePartition(topic + "/1");
+        try (var consumer = member(topic, protocol)) {
+            consumer.subscribe(List.of(topic));
+            await("it has the first partition", () -> assignment(consumer).size() == 1);
+        }
+    }
+
     @Test
     void aShareGroupOfABackupIsDeletedWithItsQueue() throws Exception {
         createTopic(admin, "shared", 1);
