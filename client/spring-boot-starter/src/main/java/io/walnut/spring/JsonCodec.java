@@ -5,7 +5,9 @@ import java.time.DayOfWeek;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.LocalDate;
+import java.time.Month;
 import java.util.Date;
+import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -43,7 +45,19 @@ record JsonCodec(JsonMapper mapper) implements WalnutCodec {
             Date oldTime,
             LocalDate date,
             Duration duration,
-            long count) {}
+            long count,
+            Month month,
+            List<String> empty,
+            Bean bean) {}
+
+    /** Shows which members a mapper sees. */
+    static final class Bean {
+        public final int field = 1;
+
+        public int getProperty() {
+            return 2;
+        }
+    }
 
     /** Without a choice, takes the application's mapper, and warns if its settings change how values are stored. */
     static JsonCodec of(@Nullable Choice choice, Supplier<JsonMapper> application) {
@@ -76,7 +90,10 @@ record JsonCodec(JsonMapper mapper) implements WalnutCodec {
                             Date.from(Instant.EPOCH),
                             LocalDate.EPOCH,
                             Duration.ofSeconds(1),
-                            1)));
+                            1,
+                            Month.MARCH,
+                            List.of(),
+                            new Bean())));
         } catch (RuntimeException e) {
             return e.toString();
         }
