@@ -25,7 +25,6 @@ final class ClusterService extends ClusterServiceGrpc.ClusterServiceImplBase {
                 client,
                 () -> StatusMessages.response(service.status(call)).toBuilder()
                         .setUnrestricted(!call.caller().access().checksPermissions())
-                        .setHidesLogs(!call.caller().seesAllLogs())
                         .build());
     }
 }

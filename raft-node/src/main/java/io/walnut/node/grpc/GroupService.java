@@ -70,6 +70,12 @@ final class GroupService implements GroupServiceGrpc.AsyncService, BindableServi
     @Override
     public void describeGroup(DescribeGroupRequest request, StreamObserver<DescribeGroupResponse> client) {
         errors.answer(client, () -> {
+            if (!request.getHiddenRereadsFor().isEmpty()) {
+                return DescribeGroupResponse.newBuilder()
+                        .setHiddenRereadMs(groups.lastHiddenRereadMs(
+                                CallContexts.current(), request.getName(), request.getHiddenRereadsFor()))
+                        .build();
+            }
             ConsumerGroup group = groups.describe(CallContexts.current(), request.getName());
             var response = DescribeGroupResponse.newBuilder().setTotals(totals(group));
             group.members()

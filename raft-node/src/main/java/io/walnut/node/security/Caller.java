@@ -231,13 +231,6 @@ public final class Caller {
                 || isStoredClient();
     }
 
-    /** Returns whether the caller may see every log that a consumer can read. Any ACL that denies something counts against that. */
-    public boolean seesAllLogs() {
-        return access.allowsEverything(who)
-                || (visible("").contains(Scope.ALL)
-                        && access.stored.aclsOf(who).all.stream().allMatch(Acl::allows));
-    }
-
     public void require(Permission permission, String log) throws AccessRefusedException {
         if (!may(permission, log)) {
             throw lacks(permission, log);

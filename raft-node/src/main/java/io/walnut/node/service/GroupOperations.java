@@ -43,6 +43,7 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.atomic.LongAccumulator;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -130,6 +131,21 @@ public final class GroupOperations {
     public ConsumerGroup describe(CallContext call, String name) throws ServiceException {
         admit(call);
         return require(call, name);
+    }
+
+    /** Returns when a group was last moved back in a log that the caller may not see, or 0. Whoever replays its letters must know that. */
+    public long lastHiddenRereadMs(CallContext call, String group, String letters) throws ServiceException {
+        call.authorize(ServiceOperation.MOVE_CURSOR, letters);
+        admit(call);
+        Backlogs backlogs = replica.backlogs();
+        var last = new LongAccumulator(Math::max, 0);
+        backlogs.logsWithCursors()
+                .forEach(logId -> backlogs.log(logId)
+                        .filter(log -> !call.may(ServiceOperation.DESCRIBE, log.name()))
+                        .ifPresent(_ -> backlogs.rereads(logId, group).stream()
+                                .filter(reread -> !reread.assumed())
+                                .forEach(reread -> last.accumulate(reread.timeMs()))));
+        return last.get();
     }
 
     private void admit(CallContext call) throws ServiceException {

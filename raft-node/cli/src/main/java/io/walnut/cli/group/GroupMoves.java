@@ -8,8 +8,8 @@ import io.walnut.client.ReadOptions;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
-import io.walnut.protocol.v1.ClusterServiceGrpc;
-import io.walnut.protocol.v1.StatusRequest;
+import io.walnut.protocol.v1.DescribeGroupRequest;
+import io.walnut.protocol.v1.GroupServiceGrpc;
 import io.walnut.wal.logs.StateVersion;
 import java.time.Instant;
 import java.util.Arrays;
@@ -23,21 +23,18 @@ import org.jspecify.annotations.Nullable;
 final class GroupMoves {
     private final Walnut walnut;
     private final String group;
-    private final boolean hidesLogs;
     private final boolean areStored;
 
     // What the cluster has answered, by the name of the log.
     private final Map<String, Instant> created = new HashMap<>();
     private final Map<String, Boolean> nothingFinished = new HashMap<>();
     private final Map<String, Long> restoredEnds = new HashMap<>();
+    private final Map<String, Long> hiddenMoveMs = new HashMap<>();
     private @Nullable Map<String, ConsumerGroups.Position> positions;
 
     GroupMoves(Walnut walnut, String group) {
         this.walnut = walnut;
         this.group = group;
-        this.hidesLogs = walnut.admin()
-                .call(ClusterServiceGrpc.getStatusMethod(), StatusRequest.getDefaultInstance())
-                .getHidesLogs();
         this.areStored = walnut.hasStateVersion(StateVersion.REDELIVERIES);
     }
 
@@ -68,9 +65,22 @@ final class GroupMoves {
                                 && hasRecord(log, letter, stored).orElse(true));
     }
 
-    /** Returns whether the group may read the letter's log under a name that the operator cannot see, so that its moves are not listed. */
-    boolean mayHaveHiddenMoves(DeadLetter letter, StoredRecord stored) {
-        return hidesLogs && !readsLogOf(letter, stored);
+    /** Returns whether the group has since been moved back in a log that the operator cannot see, and that may be the letter's. */
+    boolean mayHaveHiddenMove(DeadLetter letter, StoredRecord stored, String letterLog) {
+        return areStored
+                && !readsLogOf(letter, stored)
+                && stored.timestamp().toEpochMilli() <= hiddenMoveMs.computeIfAbsent(letterLog, this::askForHiddenMove);
+    }
+
+    private long askForHiddenMove(String letterLog) {
+        return walnut.admin()
+                .call(
+                        GroupServiceGrpc.getDescribeGroupMethod(),
+                        DescribeGroupRequest.newBuilder()
+                                .setName(group)
+                                .setHiddenRereadsFor(letterLog)
+                                .build())
+                .getHiddenRereadMs();
     }
 
     /** Returns whether the cluster stores moves at all, which it does once the upgrade to 0.6.0 is finalized. */

@@ -201,7 +201,7 @@ final class GroupReplayCommand extends LetterCommand {
             if (moves.wasMovedBackElsewhere(letter, stored)) {
                 requireEvenIfProcessed();
             }
-            if (!evenIfProcessed && moves.mayHaveHiddenMoves(letter, stored)) {
+            if (!evenIfProcessed && moves.mayHaveHiddenMove(letter, stored, name)) {
                 throw new BadLetterException(
                         "the group may have processed that record since, in a log that you may not see",
                         "run the command with the right 'read' on log '" + letter.log()

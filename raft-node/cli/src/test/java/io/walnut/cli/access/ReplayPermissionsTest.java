@@ -137,22 +137,20 @@ class ReplayPermissionsTest {
         admin.java.createLog("retries");
         admin.java.createLog("narrow-letters");
         for (String origin : List.of("unseen", "narrow-gone")) {
+            String replay = "group replay " + origin + " narrow-letters --to retries";
             admin.java.append("narrow-letters", forgedLetter(origin, origin));
-            assertThatThrownBy(() -> user.command("group replay " + origin + " narrow-letters --to retries"))
-                    .hasMessageContainingAll("'" + origin + "'", "the right 'read'", "--even-if-processed");
-            assertThat(admin.command("group replay " + origin + " narrow-letters --to retries --dry-run"))
+            assertThat(user.command(replay + " --dry-run"))
+                    .as("without any move")
                     .contains("retries=1");
+
+            admin.java.createLogIfAbsent("unseen");
+            admin.java.commitCursor("unseen", origin, 0);
+            assertThatThrownBy(() -> user.command(replay))
+                    .hasMessageContainingAll("'" + origin + "'", "the right 'read'", "--even-if-processed");
         }
         assertThat(end("retries")).isZero();
 
         user.command("group replay unseen narrow-letters --to retries --even-if-processed");
         assertThat(end("retries")).isOne();
-
-        admin.java.createLog("narrow-seen");
-        admin.java.commitCursor("narrow-seen", "seen", 0);
-        Thread.sleep(5); // a move in the letter's millisecond may have come after it
-        admin.java.append("narrow-letters", forgedLetter("narrow-seen", "seen"));
-        user.command("group replay seen narrow-letters --to retries");
-        assertThat(end("retries")).isEqualTo(2);
     }
 }
