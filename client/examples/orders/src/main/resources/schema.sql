@@ -9,5 +9,5 @@ create table if not exists outbox (
     key text not null,
     value text not null,
     -- A row that the log would refuse must not get in, because it would hold up all later ones.
-    check (octet_length(key) + octet_length(value) <= 1000000)
+    check (octet_length(convert_to(key || value, 'UTF8')) <= 1000000)
 );
