@@ -103,6 +103,7 @@ final class WorkCommand extends QueueSubcommand {
     boolean untilEmpty;
 
     private boolean hasNamedScheduled;
+    private boolean hasNamedSetting;
 
     private int stuckChecks;
 
@@ -232,6 +233,14 @@ final class WorkCommand extends QueueSubcommand {
             terminal.err()
                     .println("walnut: waiting for the jobs that are scheduled for a later due time: "
                             + status.scheduled() + ". They stay in the queue if you stop this command");
+        }
+        if (status.depth() > 0 && (status.paused() || !status.delay().isZero()) && !hasNamedSetting) {
+            hasNamedSetting = true;
+            terminal.err()
+                    .println(
+                            status.paused()
+                                    ? "walnut: waiting, because the queue is paused; see 'walnut queue resume'"
+                                    : "walnut: waiting for each job until the queue's --delay has passed");
         }
         return status.depth() == 0;
     }

@@ -110,6 +110,14 @@ class QueueWorkTest {
     }
 
     @Test
+    void untilEmptySaysThatItWaitsForTheDelay() {
+        ports.cli("", "queue create %s %s --delay 4s".formatted(log, log));
+        input("later");
+        assertThat(work("", Path.of("/bin/cat")).err()).containsOnlyOnce("--delay has passed");
+        assertThat(results()).containsExactly("later");
+    }
+
+    @Test
     void theCode127IsAFailureOfAJobThatTheCommandHasRead() throws Exception {
         input("no-such-program");
         assertThat(work("", Path.of("/bin/sh")).code()).isZero();
