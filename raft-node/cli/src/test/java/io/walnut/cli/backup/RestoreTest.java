@@ -226,6 +226,12 @@ class RestoreTest {
 
     private static Archive backUp(List<Command> commands, String how, int missing, Path directory, Instant time)
             throws Exception {
+        return backUp(commands, how, missing, directory, time, 0);
+    }
+
+    private static Archive backUp(
+            List<Command> commands, String how, int missing, Path directory, Instant time, long completeMs)
+            throws Exception {
         Archive archive = new Archive(new DirectoryObjectStore(directory), InstantSource.system());
         List<Backup.Stored> files = new ArrayList<>(
                 List.of(new Backup.Stored(new SnapshotFile("image", 0, "0".repeat(64)), 0, 0, List.of())));
@@ -264,7 +270,7 @@ class RestoreTest {
         archive.location()
                 .put(
                         Archive.BACKUPS + "/" + id,
-                        new Backup(id.toString(), "test", "", "n1", 0, files, List.of(), null, null, List.of())
+                        new Backup(id.toString(), "test", "", "n1", completeMs, files, List.of(), null, null, List.of())
                                 .encode());
 
         return archive;
@@ -324,6 +330,20 @@ class RestoreTest {
 
         try (Restore restore = new Restore(archive, archive.ids(), 0, Instant.ofEpochMilli(25))) {
             assertThat(restore.index(directory.resolve("scratch"))).isEqualTo(3);
+        }
+    }
+
+    @Test
+    void aLaterStaleBackupDoesNotHideThatATimeIsReached(@TempDir Path directory) throws Exception {
+        List<Command> commands =
+                List.of(new Command.Upgrade(3), new Command.Create(20, "wanted"), new Command.Seal("wanted", 1));
+        backUp(commands.subList(0, 2), "complete", -1, directory, Instant.ofEpochSecond(1), 1_000);
+        DurableFiles.deleteTree(directory.resolve("wal"));
+        DurableFiles.deleteTree(directory.resolve("links"));
+        Archive archive = backUp(commands, "complete", -1, directory, Instant.ofEpochSecond(2), 0);
+
+        try (Restore restore = new Restore(archive, archive.ids(), 0, Instant.ofEpochMilli(25))) {
+            assertThat(restore.index(directory.resolve("scratch"))).isEqualTo(1);
         }
     }
 }
