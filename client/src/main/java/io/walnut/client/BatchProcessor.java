@@ -2,6 +2,7 @@ package io.walnut.client;
 
 import io.walnut.protocol.v1.AppendAllRequest;
 import io.walnut.protocol.v1.ErrorCode;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -65,6 +66,9 @@ final class BatchProcessor {
     /** While the handler runs, the holder of this lock may use {@code finished} and {@code cursor}. */
     private final ReentrantLock besideCall = new ReentrantLock();
 
+    /** When the running call of the listener began, if there is one. */
+    private volatile @Nullable Long listeningSinceNanos;
+
     private volatile boolean calling;
     private long storeByNanos;
     private volatile long cursor;
@@ -97,6 +101,25 @@ final class BatchProcessor {
         return calling;
     }
 
+    interface ListenerCall {
+        void run(Worker.Listener listener) throws Exception;
+    }
+
+    void callListener(ListenerCall call) throws Exception {
+        listeningSinceNanos = System.nanoTime();
+        try {
+            call.run(options.listener());
+        } finally {
+            listeningSinceNanos = null;
+        }
+    }
+
+    /** Returns how long the current call of the listener has been running, or zero. Thread-safe. */
+    Duration listening() {
+        Long since = listeningSinceNanos;
+        return since == null ? Duration.ZERO : Duration.ofNanos(System.nanoTime() - since);
+    }
+
     /** Moves the cursor past all of the records, unless the work is stopped first. */
     void process(List<StoredRecord> records) throws Exception {
         if (!options.oneByOne()) {
@@ -123,7 +146,7 @@ final class BatchProcessor {
         if (!finished.isEmpty()) {
             List<StoredRecord> records = takeFinished(List.of());
             commit(List.of(), records.get(records.size() - 1).offset() + 1);
-            options.listener().committed(lease.log(), records, List.of());
+            callListener(listener -> listener.committed(lease.log(), records, List.of()));
         }
     }
 
@@ -288,7 +311,7 @@ final class BatchProcessor {
             if (++commitsAtLimit == COMMITS_BEFORE_GROWTH) {
                 setLimit((int) Math.min(options.maxRecords(), 2L * limit));
             }
-            options.listener().committed(lease.log(), takeFinished(records), results);
+            callListener(listener -> listener.committed(lease.log(), takeFinished(records), results));
             return null;
         }
     }
@@ -334,7 +357,7 @@ final class BatchProcessor {
         }
         DeadLetter letter = new DeadLetter(
                 lease.log(), record.offset(), lease.cursor(), policy.attempts(), DeadLetter.describe(failure), true);
-        letter = storeAsMuchAsFits(letter, record, policy.log());
+        DeadLetter stored = storeAsMuchAsFits(letter, record, policy.log());
         call = null;
         LOG.warn(
                 "group={} log={} offset={}: moved the record to the dead-letter log {}",
@@ -342,7 +365,7 @@ final class BatchProcessor {
                 letter.log(),
                 letter.offset(),
                 policy.log().name());
-        options.listener().deadLettered(letter);
+        callListener(listener -> listener.deadLettered(stored));
     }
 
     /** Stores a dead letter, shortening it until it fits, and returns the version that was stored. */

@@ -70,7 +70,7 @@ final class LeasedLog {
 
     private void run() {
         try {
-            options.listener().assigned(name(), lease.offset());
+            processor.callListener(listener -> listener.assigned(name(), lease.offset()));
             while (isWorking()) {
                 follow();
             }
@@ -239,7 +239,7 @@ final class LeasedLog {
         }
     }
 
-    /** Reports a call of the handler that has not returned within a time. */
+    /** Reports a call of the handler or the listener that has not returned within a time. */
     void reportIfSlowerThan(Duration time) {
         BatchProcessor.Call call = processor.call();
         Duration running = call == null ? Duration.ZERO : Duration.ofNanos(System.nanoTime() - call.beganNanos());
@@ -250,6 +250,15 @@ final class LeasedLog {
                     call.records(),
                     "SlowHandler",
                     "the handler has not finished after " + running.toSeconds() + " s");
+        }
+        Duration listening = processor.listening();
+        if (listening.compareTo(time) > 0) {
+            reports.add(
+                    name(),
+                    processor.cursor(),
+                    0,
+                    "SlowHandler",
+                    "the listener has not finished after " + listening.toSeconds() + " s");
         }
     }
 

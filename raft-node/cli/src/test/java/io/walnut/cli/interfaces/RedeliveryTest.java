@@ -28,6 +28,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
@@ -488,6 +489,27 @@ class RedeliveryTest {
             await(() -> walnut.cursor("large", "large").orElse(0) == 2);
             await(() ->
                     walnut.groups().describe("large").failures().stream().anyMatch(failure -> failure.offset() == 2));
+        }
+    }
+
+    @Test
+    @Tag("slow") // a call counts as slow after a minute
+    void aListenerThatHangsIsShown() throws Exception {
+        create("loading", LogSettings.KEEP_ALL, "a");
+        var loaded = new CountDownLatch(1);
+        var listener = new Worker.Listener() {
+            @Override
+            public void assigned(String log, long offset) throws InterruptedException {
+                loaded.await();
+            }
+        };
+        try (Worker _ = worker("loading").listener(listener).start((_, _) -> List.of())) {
+            try {
+                Thread.sleep(Duration.ofMinutes(1));
+                await(() -> ports.cli("", "group describe loading").contains("the listener has not finished"));
+            } finally {
+                loaded.countDown();
+            }
         }
     }
 
