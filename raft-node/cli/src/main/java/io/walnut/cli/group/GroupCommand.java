@@ -17,14 +17,12 @@ import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.text.Printable;
 import io.walnut.text.ShellWord;
-import io.walnut.wal.logs.LogName;
 import java.io.IOException;
 import java.time.temporal.ChronoUnit;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -339,10 +337,8 @@ public final class GroupCommand implements Runnable {
                 throw new BadInputException("only Kafka's clients can create the group '" + Printable.of(name)
                         + "'; set its offsets with them, or start one of its consumers first");
             }
-            Optional<String> problem = LogName.problem(name);
-            if (problem.isPresent()) {
-                throw new BadInputException(problem.get().replaceFirst("^log", "group"));
-            }
+            // The client checks the name, which a dry run would otherwise never pass to it.
+            var _ = walnut.cursor(logs.logs().getFirst(), name);
             Map<String, Long> offsets = logs.offsets(to);
             if (offsets.size() == 1) { // otherwise the cluster has chosen them
                 LogInfo only = walnut.describe(logs.logs().getFirst());

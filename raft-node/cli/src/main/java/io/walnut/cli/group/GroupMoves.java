@@ -10,7 +10,6 @@ import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.protocol.v1.DescribeGroupRequest;
 import io.walnut.protocol.v1.GroupServiceGrpc;
-import io.walnut.wal.logs.StateVersion;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -21,6 +20,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Tells whether a group has been moved back over the record of a dead letter, and so may have processed that record since. */
 final class GroupMoves {
+    private static final int STORED_MOVES_STATE_VERSION = 6;
+
     private final Walnut walnut;
     private final String group;
     private final boolean areStored;
@@ -35,7 +36,7 @@ final class GroupMoves {
     GroupMoves(Walnut walnut, String group) {
         this.walnut = walnut;
         this.group = group;
-        this.areStored = walnut.hasStateVersion(StateVersion.REDELIVERIES);
+        this.areStored = walnut.hasStateVersion(STORED_MOVES_STATE_VERSION);
     }
 
     /** Returns whether the group may have processed the record since its letter, because it has been moved back over it. */

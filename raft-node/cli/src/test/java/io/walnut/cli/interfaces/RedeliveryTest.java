@@ -715,7 +715,7 @@ class RedeliveryTest {
         walnut.createLog("named");
         assertThat(ports.run("", "group seek a*b start --create --log named --dry-run")
                         .err())
-                .contains("group name");
+                .contains("'a*b' is not a valid cursor name");
     }
 
     @Test
