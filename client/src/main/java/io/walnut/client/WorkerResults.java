@@ -36,7 +36,7 @@ final class WorkerResults {
         requireOneAppendPerGuardedTopic(results, inputs);
         for (LogAppend append : results) {
             if (append.records().isEmpty()) {
-                requireNoGuard(append, results);
+                requireNoGuard(append, results, inputs);
                 continue;
             }
             Batch batch = batches.get(append.log());
@@ -83,18 +83,23 @@ final class WorkerResults {
         return log.matches(".+/[0-9]+") ? LogNames.parent(log) : log;
     }
 
-    /** An append without records is not sent, so the other results would be stored whether or not its condition holds. */
-    private static void requireNoGuard(LogAppend empty, List<LogAppend> results) throws NotJoinable {
+    /**
+     * An append without records is not sent, so the other results would be stored whether or not its condition holds. An equal condition on
+     * keys in the results of another record does not do: those results may change the keys.
+     */
+    private static void requireNoGuard(LogAppend empty, List<LogAppend> results, int inputs) throws NotJoinable {
         AppendCondition condition = empty.condition();
-        if ((condition.key() != null
-                        || !condition.keyVersions().isEmpty()
-                        || condition.endOffset() != AppendCondition.ANYWHERE
-                        || condition.writerEpoch() != 0)
-                && results.stream().anyMatch(other -> !other.records().isEmpty())
-                && results.stream()
-                        .noneMatch(other -> !other.records().isEmpty()
-                                && other.log().equals(empty.log())
-                                && other.condition().equals(condition))) {
+        boolean guards = condition.key() != null
+                || !condition.keyVersions().isEmpty()
+                || condition.endOffset() != AppendCondition.ANYWHERE
+                || condition.writerEpoch() != 0;
+        List<LogAppend> sent =
+                results.stream().filter(other -> !other.records().isEmpty()).toList();
+        boolean isChecked = (inputs == 1 || !condition.hasKeys())
+                && sent.stream()
+                        .anyMatch(other -> other.log().equals(empty.log())
+                                && other.condition().equals(condition));
+        if (guards && !sent.isEmpty() && !isChecked) {
             throw new NotJoinable(
                     "the handler returned an append to log '" + empty.log()
                             + "' with a condition, but without records; expected at least one, because the condition is not checked otherwise",

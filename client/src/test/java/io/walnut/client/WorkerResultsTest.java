@@ -27,6 +27,13 @@ class WorkerResultsTest {
     }
 
     @Test
+    void theUpdateOfOneRecordDoesNotCheckTheConditionOfAnother() {
+        List<LogAppend> results =
+                List.of(to("accounts").onlyIf(GUARD), LogAppend.to("accounts").onlyIf(GUARD), to("mails"));
+        assertThatThrownBy(() -> WorkerResults.join(results, 2)).isInstanceOf(WorkerResults.NotJoinable.class);
+    }
+
+    @Test
     void aConditionIsNotDroppedWithAnEmptyAppend() throws Exception {
         for (AppendCondition condition : List.of(GUARD, new AppendCondition(0, 0), new AppendCondition(-1, 7))) {
             LogAppend empty = LogAppend.to("accounts").onlyIf(condition);
