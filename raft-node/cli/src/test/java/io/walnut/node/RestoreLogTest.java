@@ -32,6 +32,7 @@ import io.walnut.client.WalnutException;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.grpc.admin.RemoteImport;
 import io.walnut.protocol.v1.RecordBatch;
+import io.walnut.wal.logs.LogAncestry;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.machine.LogExport;
 import java.io.IOException;
@@ -46,6 +47,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import java.util.function.IntSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -215,7 +217,7 @@ class RestoreLogTest {
 
     @Test
     void aCopyOfACopyKnowsWhatItSharesWithEachSource() throws Exception {
-        long first = walnut.createLog("first").id();
+        walnut.createLog("first");
         walnut.append("first", record("a"));
         backUp();
         restore(0, "first", "second");
@@ -227,14 +229,26 @@ class RestoreLogTest {
 
         var logs =
                 cluster.node(cluster.leader()).member().logs().pages().state().logs();
-        long third = walnut.describe("third").id();
+        Function<String, LogAncestry> of =
+                name -> logs.ancestry(walnut.describe(name).id()).orElseThrow();
+        LogAncestry first = of.apply("first");
+        LogAncestry second = of.apply("second");
+        LogAncestry third = of.apply("third");
         assertThat(logs.sharedEnd(third, third)).isEqualTo(Long.MAX_VALUE);
-        assertThat(logs.sharedEnd(third, walnut.describe("second").id())).isEqualTo(2);
+        assertThat(logs.sharedEnd(third, second)).isEqualTo(2);
         assertThat(logs.sharedEnd(third, first)).isEqualTo(1);
         assertThat(logs.sharedEnd(first, third)).isEqualTo(1);
-        assertThat(logs.sharedEnd(third, walnut.describe("sibling").id())).isEqualTo(1);
-        assertThat(logs.sharedEnd(third, 0)).as("for an offset of 0.5.0").isEqualTo(1);
-        assertThat(logs.sharedEnd(third, walnut.createLog("foreign").id())).isZero();
+        assertThat(third.lowestSharedEnd()).as("for an offset of 0.5.0").isEqualTo(1);
+        walnut.createLog("foreign");
+        assertThat(logs.sharedEnd(third, of.apply("foreign"))).isZero();
+        assertThat(logs.sharedEnd(third, new LogAncestry(first.logId(), first.storedCreatedMs() - 1, Map.of())))
+                .as("for a log of another cluster that has the id of a source")
+                .isZero();
+
+        var purged = new LogAncestry(Long.MAX_VALUE, second.storedCreatedMs(), second.sharedEnds());
+        assertThat(logs.sharedEnd(of.apply("sibling"), purged))
+                .as("for a copy that no longer exists")
+                .isEqualTo(1);
     }
 
     @Test

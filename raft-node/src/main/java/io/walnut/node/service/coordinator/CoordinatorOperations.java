@@ -5,6 +5,7 @@ import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.JobRange;
+import io.walnut.wal.logs.LogAncestry;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.command.Command;
@@ -63,9 +64,13 @@ public final class CoordinatorOperations {
         return replica.deletedLogs().keptName(logId);
     }
 
-    /** See {@code Logs.sharedEnd}. */
-    public long sharedEnd(long logId, long formerId) {
-        return replica.logs().sharedEnd(logId, formerId);
+    public Optional<LogAncestry> ancestry(long logId) {
+        return replica.logs().ancestry(logId);
+    }
+
+    /** Returns the offset below which two logs have the same records, or {@code Long.MAX_VALUE} if they are one log. */
+    public long sharedEnd(LogAncestry log, LogAncestry other) {
+        return replica.logs().sharedEnd(log, other);
     }
 
     /** Returns the cursors of a log as this node knows them. */

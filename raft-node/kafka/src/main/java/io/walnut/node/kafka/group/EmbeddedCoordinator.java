@@ -239,7 +239,7 @@ final class EmbeddedCoordinator implements AutoCloseable {
     /** Fetches the offsets of a group. Those of the partitions that the request names are valid in the present logs of these partitions. */
     CompletableFuture<OffsetFetchResponseGroup> fetchOffsets(
             RequestContext context, OffsetFetchRequestGroup request, boolean requireStable) {
-        Map<TopicPartition, Long> limits;
+        Map<TopicPartition, OffsetLogs.Limit> limits;
         synchronized (pending) { // the writer holds this lock from the report of a commit until its log is noted
             limits = offsetLogs.limits(request);
         }

@@ -1,6 +1,5 @@
 package io.walnut.node.kafka.group;
 
-import com.google.common.primitives.Longs;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.kafka.topic.Topics;
 import io.walnut.node.service.call.ServiceException;
@@ -118,16 +117,16 @@ final class GroupLogLoader implements CoordinatorLoader<CoordinatorRecord> {
 
     private static GroupRecord decode(BatchView view, long offset, long timeMs) {
         try {
-            long[] logId = {0};
+            OffsetLogs.Commit[] commit = {new OffsetLogs.Commit(null, timeMs)};
             view.eachHeader((name, value) -> {
-                if (name.equals(GroupRecord.LOG_ID_HEADER)) {
-                    logId[0] = Longs.fromByteArray(Utils.toArray(value));
+                if (name.equals(GroupRecord.LOG_HEADER)) {
+                    commit[0] = OffsetLogs.Commit.in(GroupRecord.decodeLog(Utils.toArray(value)));
                 }
             });
             return GroupRecord.decode(
                             Utils.toArray(Objects.requireNonNull(view.key())),
                             view.deletes() ? null : Utils.toArray(view.value()))
-                    .with(new OffsetLogs.Commit(logId[0], logId[0] == 0 ? timeMs : Long.MAX_VALUE));
+                    .with(commit[0]);
         } catch (RuntimeException e) {
             throw new IllegalStateException(
                     "found an unknown record at offset " + offset + " of log '" + Groups.LOG_NAME

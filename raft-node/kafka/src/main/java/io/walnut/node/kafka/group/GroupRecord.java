@@ -1,10 +1,13 @@
 package io.walnut.node.kafka.group;
 
 import com.google.common.hash.Hashing;
-import com.google.common.primitives.Longs;
+import io.walnut.wal.logs.LogAncestry;
 import io.walnut.wal.record.Header;
 import java.nio.ByteBuffer;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import org.apache.kafka.common.protocol.ApiMessage;
 import org.apache.kafka.coordinator.common.runtime.CoordinatorRecord;
 import org.apache.kafka.coordinator.group.GroupCoordinatorRecordSerde;
@@ -14,10 +17,11 @@ import org.jspecify.annotations.Nullable;
  * A record of the group log. Its key and value are encoded as in Kafka's topic {@code __consumer_offsets}.
  *
  * @param keyHash stands for the key where a rare collision does no harm
- * @param commit for an offset. The id of its log is stored in a header
+ * @param commit for an offset. Its log is stored in a header, as numbers of eight bytes: the id, the time of creation, and the id and
+ *     the shared end of each source
  */
 record GroupRecord(CoordinatorRecord content, long keyHash, int sizeBytes, OffsetLogs.Commit commit) {
-    static final String LOG_ID_HEADER = "log";
+    static final String LOG_HEADER = "log";
 
     private static final GroupCoordinatorRecordSerde SERDE = new GroupCoordinatorRecordSerde();
 
@@ -35,7 +39,27 @@ record GroupRecord(CoordinatorRecord content, long keyHash, int sizeBytes, Offse
     }
 
     List<Header> headers() {
-        return commit.logId() == 0 ? List.of() : List.of(new Header(LOG_ID_HEADER, Longs.toByteArray(commit.logId())));
+        LogAncestry log = commit.log();
+        if (log == null) {
+            return List.of();
+        }
+        ByteBuffer value = ByteBuffer.allocate(
+                        2 * Long.BYTES * (1 + log.sharedEnds().size()))
+                .putLong(log.logId())
+                .putLong(log.storedCreatedMs());
+        new TreeMap<>(log.sharedEnds()).forEach((id, end) -> value.putLong(id).putLong(end));
+        return List.of(new Header(LOG_HEADER, value.array()));
+    }
+
+    static LogAncestry decodeLog(byte[] header) {
+        ByteBuffer value = ByteBuffer.wrap(header);
+        long logId = value.getLong();
+        long createdMs = value.getLong();
+        Map<Long, Long> sharedEnds = new HashMap<>();
+        while (value.hasRemaining()) {
+            sharedEnds.put(value.getLong(), value.getLong());
+        }
+        return new LogAncestry(logId, createdMs, sharedEnds);
     }
 
     static long hashOf(ApiMessage key) {

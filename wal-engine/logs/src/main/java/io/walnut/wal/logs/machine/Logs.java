@@ -1,6 +1,7 @@
 package io.walnut.wal.logs.machine;
 
 import io.walnut.wal.logs.Boundaries;
+import io.walnut.wal.logs.LogAncestry;
 import io.walnut.wal.logs.LogAttributes;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
@@ -16,7 +17,6 @@ import io.walnut.wal.logs.state.Deletion;
 import io.walnut.wal.logs.state.LogOrigin;
 import io.walnut.wal.logs.state.LogState;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -177,31 +177,26 @@ public final class Logs implements LogSeries.Logs {
         return new RestoredRecords(origin.endOffset(), originals);
     }
 
-    /**
-     * Returns the offset below which a log has the same records as another one, or {@code Long.MAX_VALUE} if it is that log.
-     *
-     * @param otherId 0 for the log itself or any of which it is a copy
-     */
-    public long sharedEnd(long logId, long otherId) {
-        Map<Long, Long> own = sharedEnds(logId);
-        if (otherId == 0) {
-            return Collections.min(own.values());
-        }
-        return sharedEnds(otherId).entrySet().stream()
-                .mapToLong(common -> Math.min(common.getValue(), own.getOrDefault(common.getKey(), 0L)))
-                .max()
-                .orElse(0);
+    public Optional<LogAncestry> ancestry(long logId) {
+        return Optional.ofNullable(catalog.byId.stored(logId)).map(log -> {
+            Map<Long, Long> ends = new HashMap<>();
+            log.origin().sources().forEach(source -> ends.put(source.logId(), source.sharedEnd()));
+            return new LogAncestry(logId, log.createdMs(), ends);
+        });
     }
 
-    /** Returns the ends of the records that a log has in common with itself and its sources, by their ids. */
-    private Map<Long, Long> sharedEnds(long logId) {
-        Map<Long, Long> ends = new HashMap<>();
-        LogState log = catalog.byId.stored(logId);
-        if (log != null) {
-            log.origin().sources().forEach(source -> ends.put(source.logId(), source.sharedEnd()));
+    /** Returns the offset below which two logs have the same records, or {@code Long.MAX_VALUE} if they are one log. */
+    public long sharedEnd(LogAncestry log, LogAncestry other) {
+        if (log.logId() != other.logId()
+                && clock.rewinds().visible(log.storedCreatedMs())
+                        != clock.rewinds().visible(other.storedCreatedMs())) {
+            return 0;
         }
-        ends.put(logId, Long.MAX_VALUE);
-        return ends;
+        long end = log.sharedEnd(other.logId());
+        for (var source : other.sharedEnds().entrySet()) {
+            end = Math.max(end, Math.min(source.getValue(), log.sharedEnd(source.getKey())));
+        }
+        return end;
     }
 
     private long createdMs(LogState log) {
