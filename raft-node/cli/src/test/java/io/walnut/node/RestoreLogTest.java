@@ -216,6 +216,25 @@ class RestoreLogTest {
     }
 
     @Test
+    void aRestoredPartitionFollowsAPauseOfItsTopic() throws Exception {
+        walnut.createLog("old-jobs");
+        walnut.queue("old-jobs", "q").create();
+        walnut.append("old-jobs", record("job"));
+        backUp();
+        walnut.partitioned("paused").create(2, LogSettings.KEEP_ALL);
+        JobQueue queue = walnut.queue("paused", "q");
+        queue.create();
+        queue.pause();
+
+        restore(0, "old-jobs", "paused/0");
+        restore(0, "old-jobs", "paused/1");
+        assertThat(queue.take(10, Duration.ZERO)).isEmpty();
+        queue.resume();
+        assertThat(walnut.queue("paused/0", "q").take(10, Duration.ZERO)).hasSize(1);
+        assertThat(walnut.queue("paused/1", "q").take(10, Duration.ZERO)).hasSize(1);
+    }
+
+    @Test
     void aCopyOfACopyKnowsWhatItSharesWithEachSource() throws Exception {
         walnut.createLog("first");
         walnut.append("first", record("a"));

@@ -383,7 +383,7 @@ record TopicCommands(
             raise(next, epoch);
             count++;
         }
-        if (extendsTopic && applied.version() >= StateVersion.KEPT_TOPIC_CURSORS) {
+        if ((extendsTopic || replaces) && applied.version() >= StateVersion.KEPT_TOPIC_CURSORS) {
             followQueueControls(first, log);
         }
         if (first.equals(log) && !replaces) {
@@ -398,7 +398,7 @@ record TopicCommands(
         }
     }
 
-    /** The queues of a topic may have been paused, or told to hold back retention, while one of its partitions was deleted. */
+    /** The queues of a topic may have been paused, or told to hold back retention, since a partition was deleted or backed up. */
     private void followQueueControls(LogState first, LogState log) {
         new TreeMap<>(first.topic().queues()).forEach((name, ofTopic) -> {
             JobQueue queue = log.queues().get(name);
