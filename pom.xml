@@ -44,7 +44,7 @@
 
   <properties>
     <!-- The version of Walnut. A release sets it on the command line: CONTRIBUTING.md -->
-    <revision>0.6.0-SNAPSHOT</revision>
+    <revision>0.6.0</revision>
     <!-- The address of the repository, which Maven Central demands. A release sets it, too. -->
     <walnut.url/>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>

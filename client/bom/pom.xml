@@ -28,7 +28,7 @@
   </developers>
 
   <properties>
-    <revision>0.6.0-SNAPSHOT</revision>
+    <revision>0.6.0</revision>
     <walnut.url/>
   </properties>
 

@@ -3,4 +3,4 @@ name: walnut
 description: A replicated, durable log for services.
 type: application
 version: 0.2.0
-appVersion: 0.6.0-SNAPSHOT
+appVersion: 0.6.0
