@@ -40,15 +40,16 @@ record GroupRecord(CoordinatorRecord content, long keyHash, int sizeBytes, Offse
 
     List<Header> headers() {
         LogAncestry log = commit.log();
-        if (log == null) {
-            return List.of();
-        }
+        return log == null ? List.of() : List.of(new Header(LOG_HEADER, encodeLog(log)));
+    }
+
+    static byte[] encodeLog(LogAncestry log) {
         ByteBuffer value = ByteBuffer.allocate(
                         2 * Long.BYTES * (1 + log.sharedEnds().size()))
                 .putLong(log.logId())
                 .putLong(log.storedCreatedMs());
         new TreeMap<>(log.sharedEnds()).forEach((id, end) -> value.putLong(id).putLong(end));
-        return List.of(new Header(LOG_HEADER, value.array()));
+        return value.array();
     }
 
     static LogAncestry decodeLog(byte[] header) {

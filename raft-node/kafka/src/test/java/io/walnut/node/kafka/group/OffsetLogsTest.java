@@ -18,7 +18,6 @@ class OffsetLogsTest {
     @Test
     void theSourcesOfALogAreStoredWithAnOffset() {
         var log = new LogAncestry(9, 1_000, Map.of(3L, 40L, 5L, 70L));
-        var record = new GroupRecord(null, 0, 0, OffsetLogs.Commit.in(log));
-        assertThat(GroupRecord.decodeLog(record.headers().getFirst().value())).isEqualTo(log);
+        assertThat(GroupRecord.decodeLog(GroupRecord.encodeLog(log))).isEqualTo(log);
     }
 }
