@@ -223,8 +223,8 @@ final class LeasedLog {
 
     private void reportLost() {
         try {
-            options.listener().lost(name());
-        } catch (RuntimeException | Error e) {
+            processor.callListener(listener -> listener.lost(name()));
+        } catch (Exception | Error e) {
             onFailure.accept(e);
         }
     }

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.util.concurrent.Uninterruptibles;
 import io.walnut.client.ConsumerGroups;
 import io.walnut.client.CursorMove;
 import io.walnut.client.DeadLetter;
@@ -503,10 +504,22 @@ class RedeliveryTest {
                 loaded.await();
             }
         };
-        try (Worker _ = worker("loading").listener(listener).start((_, _) -> List.of())) {
+        create("unloading", LogSettings.KEEP_ALL, "a");
+        var unloading = new Worker.Listener() {
+            @Override
+            public void lost(String log) {
+                Uninterruptibles.awaitUninterruptibly(loaded);
+            }
+        };
+        try (Worker _ = worker("loading").listener(listener).start((_, _) -> List.of());
+                Worker _ = worker("unloading").listener(unloading).start((_, _) -> {
+                    throw new IOException("a bug");
+                })) {
             try {
                 Thread.sleep(Duration.ofMinutes(1));
-                await(() -> ports.cli("", "group describe loading").contains("the listener has not finished"));
+                for (String group : List.of("loading", "unloading")) {
+                    await(() -> ports.cli("", "group describe " + group).contains("the listener has not finished"));
+                }
             } finally {
                 loaded.countDown();
             }
