@@ -5,6 +5,7 @@ import io.walnut.client.ConsumerGroups;
 import io.walnut.client.DeadLetter;
 import io.walnut.client.LogReader;
 import io.walnut.client.ReadOptions;
+import io.walnut.client.Record;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
@@ -93,11 +94,24 @@ final class GroupMoves {
         return isReadByGroup(letter.log()) && isFromCurrentLog(letter, stored);
     }
 
+    /** Returns whether a log has the letter's record, or may have had it, because it is the letter's log under another name or a copy. */
+    boolean mayHaveHeld(String log, DeadLetter letter, StoredRecord stored, Record record) {
+        boolean mayBeRenamed = isReadByGroup(log) && !readsLogOf(letter, stored);
+        if (!mayBeLogOf(log, letter, stored)
+                || (isOtherPartition(log, letter) && !mayBeRenamed && !isRestored(log, letter))) {
+            return false;
+        }
+        return hasRecord(log, letter.offset(), record)
+                .orElseGet(() -> mayBeRenamed || (isReadByGroup(log) && isRestored(log, letter)));
+    }
+
     private boolean mayBeMovedCopy(String log, DeadLetter letter, StoredRecord stored) {
+        return !isOtherPartition(log, letter) && hasKnownMove(log, letter, stored) && mayBeLogOf(log, letter, stored);
+    }
+
+    private static boolean isOtherPartition(String log, DeadLetter letter) {
         String number = log.substring(log.lastIndexOf('/') + 1);
-        boolean isOtherPartition =
-                log.contains("/") && number.matches("[0-9]+") && !letter.log().endsWith("/" + number);
-        return !isOtherPartition && hasKnownMove(log, letter, stored) && mayBeLogOf(log, letter, stored);
+        return log.contains("/") && number.matches("[0-9]+") && !letter.log().endsWith("/" + number);
     }
 
     private boolean hasKnownMove(String log, DeadLetter letter, StoredRecord stored) {
@@ -106,10 +120,13 @@ final class GroupMoves {
 
     /** Returns whether a log is as old as the letter, or has got a record at the letter's offset from a backup. */
     private boolean mayBeLogOf(String log, DeadLetter letter, StoredRecord stored) {
-        return !createdAt(log).isAfter(stored.timestamp())
-                || letter.offset()
-                        < restoredEnds.computeIfAbsent(
-                                log, name -> RawDetails.of(walnut, name).getRestoredEndOffset());
+        return !createdAt(log).isAfter(stored.timestamp()) || isRestored(log, letter);
+    }
+
+    private boolean isRestored(String log, DeadLetter letter) {
+        return letter.offset()
+                < restoredEnds.computeIfAbsent(
+                        log, name -> RawDetails.of(walnut, name).getRestoredEndOffset());
     }
 
     private Instant createdAt(String log) {
@@ -120,21 +137,19 @@ final class GroupMoves {
         return hasRecord(letter.log(), letter, stored).orElse(false);
     }
 
-    /** Empty if the log no longer has a record at that offset, or the operator may not read it. */
     private Optional<Boolean> hasRecord(String log, DeadLetter letter, StoredRecord stored) {
+        return hasRecord(log, letter.offset(), DeadLetter.original(stored));
+    }
+
+    /** Empty if the log no longer has a record at that offset, or the operator may not read it. */
+    private Optional<Boolean> hasRecord(String log, long offset, Record record) {
         try (LogReader reader = walnut.read(
-                log,
-                ReadOptions.from(Math.max(0, letter.offset()))
-                        .max(1)
-                        .skipTrimmed()
-                        .skipLost())) {
+                log, ReadOptions.from(Math.max(0, offset)).max(1).skipTrimmed().skipLost())) {
             StoredRecord found = reader.next();
-            if (found != null && found.offset() == letter.offset()) {
-                return Optional.of(isCopy(stored, found));
+            if (found != null && found.offset() == offset) {
+                return Optional.of(isCopy(record, found));
             }
-            return found != null || letter.offset() < walnut.describe(log).endOffset()
-                    ? Optional.empty()
-                    : Optional.of(false);
+            return found != null || offset < walnut.describe(log).endOffset() ? Optional.empty() : Optional.of(false);
         } catch (WalnutException.OffsetBeyondEnd e) {
             return Optional.of(false);
         } catch (WalnutException.PermissionDenied e) {
@@ -142,10 +157,10 @@ final class GroupMoves {
         }
     }
 
-    private static boolean isCopy(StoredRecord letter, StoredRecord record) {
-        return Arrays.equals(record.value(), letter.value())
-                && Arrays.equals(record.key().orElse(null), letter.key().orElse(null))
-                && LetterOrigins.headers(record.record()).equals(LetterOrigins.headers(DeadLetter.original(letter)));
+    private static boolean isCopy(Record original, StoredRecord record) {
+        return Arrays.equals(record.value(), original.value())
+                && Arrays.equals(record.key().orElse(null), original.key().orElse(null))
+                && LetterOrigins.headers(record.record()).equals(LetterOrigins.headers(original));
     }
 
     /** Returns whether the group is certain to get the letter's record from a log. A queue may have finished jobs behind its position. */

@@ -124,6 +124,7 @@ final class GroupReplayCommand extends LetterCommand {
         private final @Nullable PartitionedLog target;
         private final boolean compactedTarget;
         private final Map<String, Boolean> keepsHistory = new HashMap<>();
+        private final Map<String, List<String>> logsOfHistories = new HashMap<>();
         private final Map<String, CopiedLetters> copiedLetters = new HashMap<>();
         private final List<Original> pending = new ArrayList<>();
         private long pendingBytes;
@@ -145,7 +146,7 @@ final class GroupReplayCommand extends LetterCommand {
         @Override
         void add(DeadLetter letter, StoredRecord stored) throws IOException, BadLetterException {
             Original original = original(letter, stored);
-            requireNoRepeatInHistory(original);
+            requireNoRepeatInHistory(letter, stored, original);
             requireValidDueTime(original.record);
             requireNoCopiedLetter(original);
             boolean isInOrigin = !original.holder.equals(name);
@@ -250,20 +251,37 @@ final class GroupReplayCommand extends LetterCommand {
             }
         }
 
-        /** The partitions of a topic have one history, so {@code --to} must not name any of them either. */
-        private void requireNoRepeatInHistory(Original original) throws BadLetterException {
+        /** The partitions of a topic have one history, so {@code --to} must not name any of them either, whatever they are called now. */
+        private void requireNoRepeatInHistory(DeadLetter letter, StoredRecord stored, Original original)
+                throws BadLetterException {
             String destination =
                     target == null ? original.target : target.logs().getFirst();
-            if (original.record.key().isPresent()
-                    && withoutPartition(destination).equals(withoutPartition(original.target))
-                    && keepsHistory.computeIfAbsent(
+            if (original.record.key().isEmpty()
+                    || !keepsHistory.computeIfAbsent(
                             destination, log -> walnut.details(log).settings().indexKeys())) {
+                return;
+            }
+            if (withoutPartition(destination).equals(withoutPartition(original.target))
+                    || logsOfHistory(destination).stream()
+                            .anyMatch(log -> moves.mayHaveHeld(log, letter, stored, original.record))) {
                 throw new BadLetterException(
-                        "log '" + original.target
+                        "log '" + (to == null ? original.target : to)
                                 + "' keeps the history of its keys, which would then have the record twice or out of order",
                         "use 'walnut group redeliver' while the log has the record, or replay into another log with --to",
                         "history");
             }
+        }
+
+        private List<String> logsOfHistory(String destination) {
+            return logsOfHistories.computeIfAbsent(destination, log -> {
+                try {
+                    List<String> partitions =
+                            walnut.partitioned(withoutPartition(log)).logs();
+                    return partitions.contains(log) ? partitions : List.of(log);
+                } catch (WalnutException.LogNotFound | WalnutException.PermissionDenied e) {
+                    return List.of(log);
+                }
+            });
         }
 
         private Original original(DeadLetter letter, StoredRecord stored) throws IOException, BadLetterException {

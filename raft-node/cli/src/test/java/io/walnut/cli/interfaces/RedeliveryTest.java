@@ -705,6 +705,24 @@ class RedeliveryTest {
     }
 
     @Test
+    void aReplayDoesNotRepeatAnEventInAHistoryThatHasAnotherName() throws Exception {
+        LogSettings indexed = LogSettings.KEEP_ALL.withIndexKeys(true);
+        create("events.other", indexed, "unrelated");
+        create("events", indexed, "poison");
+        failAll("events");
+        walnut.delete("events");
+        ports.cli("", "log undelete events --as events.new");
+        String replay = "group replay events events.dead --even-if-processed --to ";
+        assertThat(ports.run("", replay + "events.new").err()).contains("'events.new' keeps the history of its keys");
+        walnut.trim("events.new", 1);
+        assertThat(ports.run("", replay + "events.new").err()).contains("'events.new' keeps the history of its keys");
+        assertThat(walnut.describe("events.new").endOffset()).isOne();
+
+        ports.cli("", replay + "events.other");
+        assertThat(values("events.other")).containsExactly("unrelated", "poison");
+    }
+
+    @Test
     void aSuccessorDoesNotHideTheSeekInARenamedLog() throws Exception {
         create("succeeded", LogSettings.KEEP_ALL, "poison");
         failAll("succeeded");
