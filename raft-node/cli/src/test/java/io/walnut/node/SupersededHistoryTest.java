@@ -151,6 +151,22 @@ class SupersededHistoryTest {
         assertThatThrownBy(() -> walnut.undelete(partition, "u/2")).hasMessageContaining("a gap in its history");
     }
 
+    @Test
+    void aNewNumberOrADetourDoesNotAvoidThatRefusal() {
+        walnut.append("t/2", put("a"));
+        deleteLastPartition();
+        var partition = walnut.listDeleted("t/2").getFirst();
+        walnut.append("t/1", put("b"));
+        walnut.trim("t/1", 1);
+        walnut.createLog("t/2");
+        assertThatThrownBy(() -> walnut.undelete(partition, "t/3")).hasMessageContaining("a gap in its history");
+
+        walnut.undelete(partition, "beside");
+        walnut.delete("beside");
+        var single = walnut.listDeleted("beside").getFirst();
+        assertThatThrownBy(() -> walnut.undelete(single, "t/3")).hasMessageContaining("a gap in its history");
+    }
+
     private void deleteLastPartition() {
         walnut.admin()
                 .call(

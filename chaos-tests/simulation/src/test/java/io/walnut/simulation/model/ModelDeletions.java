@@ -150,7 +150,7 @@ public final class ModelDeletions {
                                         .isPresent()));
         // partitions.md: a partition is refused if its topic "has been trimmed, compacted or resized since the
         // deletion".
-        boolean returnsToTopic = deleted.partitions == 0 && undelete.name().contains("/") && deleted.name.contains("/");
+        boolean returnsToTopic = deleted.partitions == 0 && undelete.name().contains("/");
         Grounds grounds = new Grounds()
                 .must(taken, Reason.LOG_EXISTS)
                 .may(undelete.checksKeys() && returnsToTopic, Reason.TOPIC_CONFLICT);

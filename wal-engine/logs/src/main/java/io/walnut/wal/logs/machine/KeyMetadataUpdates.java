@@ -75,16 +75,16 @@ record KeyMetadataUpdates(AppliedPosition applied, LogsById byId, TopicTable top
     }
 
     /**
-     * Returns whether the topic of a deleted partition may have lost the newest record of a key since the deletion. Nothing has then marked the
-     * older records in that partition, so they would count again.
+     * Returns whether a topic may have lost the newest record of a key while a deleted log was not a part of it. Nothing has then marked the
+     * older records in that log, so they would count again.
      */
-    boolean hasForgottenSinceDeletion(LogState partition, List<LogState> topic) {
-        long deletedLsn = partition.keyMetadata().generation();
+    boolean hasForgottenWithout(LogState deleted, boolean wasPartition, List<LogState> topic) {
+        long leftLsn = wasPartition ? deleted.keyMetadata().generation() : 0;
         LogState first = topic.getFirst();
         return tracks(first)
-                && partition.startOffset() < partition.endOffset()
-                && (first.keyMetadata().generation() > deletedLsn
-                        || topic.stream().anyMatch(log -> log.keyMetadata().forgottenLsn() > deletedLsn));
+                && deleted.startOffset() < deleted.endOffset()
+                && ((wasPartition && first.keyMetadata().generation() > leftLsn)
+                        || topic.stream().anyMatch(log -> log.keyMetadata().forgottenLsn() > leftLsn));
     }
 
     void endVersions(LogState log) {

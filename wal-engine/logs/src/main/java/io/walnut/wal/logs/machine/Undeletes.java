@@ -69,9 +69,7 @@ record Undeletes(
     }
 
     private Optional<Result> refuseOlderValues(Deletion deletion, LogState log, String name) {
-        if (deletion.partitions() > 0
-                || !deletion.inTopic()
-                || LogName.partitionNumber(log.name()) != LogName.partitionNumber(name)) {
+        if (deletion.partitions() > 0 || LogName.partitionNumber(name) < 1) {
             return Optional.empty();
         }
         String topic = LogName.parent(name);
@@ -79,11 +77,13 @@ record Undeletes(
                 .mapToObj(number -> catalog.log(topic + "/" + number))
                 .filter(Objects::nonNull)
                 .toList();
-        return others.isEmpty() || !others.getFirst().topic().declared() || !keys.hasForgottenSinceDeletion(log, others)
+        return others.isEmpty()
+                        || !others.getFirst().topic().declared()
+                        || !keys.hasForgottenWithout(log, deletion.inTopic(), others)
                 ? Optional.empty()
                 : TopicCommands.refusal(
-                        "topic '" + topic + "' has been trimmed, compacted or resized since '" + log.name()
-                                + "' was deleted, so a key could get an older value back, or a gap in its history; bring the log back beside the topic with"
+                        "topic '" + topic + "' has been trimmed, compacted or resized without '" + log.name()
+                                + "', so a key could get an older value back, or a gap in its history; bring the log back beside the topic with"
                                 + " --as, or accept that with --force");
     }
 }
