@@ -614,6 +614,18 @@ class EffectPermissionsTest {
     }
 
     @Test
+    void aPauseOfNumberedLogsGivesNoneOfThemAQueue() throws Exception {
+        admin.java.createLog("tenant/0");
+        admin.java.createLog("tenant/1");
+        admin.command("queue create tenant/0 work");
+        admin.command("queue pause tenant work");
+        admin.java.createLog("tenant/2");
+        assertThat(admin.java.queue("tenant/0", "work").describe().paused()).isTrue();
+        assertThat(admin.java.details("tenant/1").cursors()).isEmpty();
+        assertThat(admin.java.details("tenant/2").cursors()).isEmpty();
+    }
+
+    @Test
     void aRightOnTheFirstNumberedLogGivesLaterOnesNoQueueOrEpoch() throws Exception {
         admin.java.createLog("lodger/0");
         admin.command("acl add user all --topic lodger/0");

@@ -242,6 +242,9 @@ public final class QueueOperations {
                 return statuses(starts.stream().map(LogOffset::log).toList(), queue);
             }
         }
+        if (topic.isPresent() && ofTopic.isEmpty() && changes.onlyPauses()) {
+            return pauseEach(call, starts.stream().map(LogOffset::log).toList(), queue, changes);
+        }
         if (topic.isPresent()) {
             List<Long> offsets = ofTopic.isPresent()
                     ? List.of()
@@ -259,6 +262,25 @@ public final class QueueOperations {
                             .toList());
         }
         return statuses(starts.stream().map(LogOffset::log).toList(), queue);
+    }
+
+    /** Pauses or resumes queues that the logs were given one by one. No other log, and no later one, gets a queue from that. */
+    private List<Status> pauseEach(CallContext call, List<LogInfo> logs, String queue, Changes changes)
+            throws ServiceException {
+        List<LogInfo> owners = new ArrayList<>();
+        List<QueueRequest> requests = new ArrayList<>();
+        for (LogInfo log : logs) {
+            QueueSettings own = settings(log, queue).orElse(null);
+            if (own != null) {
+                owners.add(log);
+                requests.add(new QueueRequest.Configure(log.id(), queue, changes.applyTo(own, own.deadLetterLog()), 0));
+            }
+        }
+        if (owners.isEmpty()) {
+            throw notFound(logs.getFirst().name(), queue);
+        }
+        apply(call, requests);
+        return statuses(owners, queue);
     }
 
     private boolean allHave(List<LogOffset> logs, String queue, QueueSettings wanted) {
