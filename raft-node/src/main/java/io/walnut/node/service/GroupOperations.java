@@ -25,6 +25,7 @@ import io.walnut.text.Printable;
 import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
+import io.walnut.wal.logs.Reread;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.command.QueueRequest;
@@ -43,7 +44,6 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.concurrent.atomic.LongAccumulator;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -133,19 +133,24 @@ public final class GroupOperations {
         return require(call, name);
     }
 
-    /** Returns when a group was last moved back in a log that the caller may not see, or 0. Whoever replays its letters must know that. */
+    /** Returns when a group was last moved back in a log that is deleted or that the caller may not see, or 0. Whoever replays its letters must know that. */
     public long lastHiddenRereadMs(CallContext call, String group, String letters) throws ServiceException {
         call.authorize(ServiceOperation.MOVE_CURSOR, letters);
         admit(call);
         Backlogs backlogs = replica.backlogs();
-        var last = new LongAccumulator(Math::max, 0);
-        backlogs.logsWithCursors()
-                .forEach(logId -> backlogs.log(logId)
-                        .filter(log -> !call.may(ServiceOperation.DESCRIBE, log.name()))
-                        .ifPresent(_ -> backlogs.rereads(logId, group).stream()
-                                .filter(reread -> !reread.assumed())
-                                .forEach(reread -> last.accumulate(reread.timeMs()))));
-        return last.get();
+        Stream<LogInfo> hidden = backlogs.logsWithCursors()
+                .boxed()
+                .flatMap(logId -> backlogs.log(logId).stream())
+                .filter(log -> !call.may(ServiceOperation.DESCRIBE, log.name()));
+        Stream<LogInfo> deleted = replica.deletedLogs()
+                .recoverableUpTo(Long.MAX_VALUE)
+                .flatMap(deletion -> replica.deletedLogs().describeLogs(deletion.id()).stream());
+        return Stream.concat(hidden, deleted)
+                .flatMap(log -> backlogs.rereads(log.id(), group).stream())
+                .filter(reread -> !reread.assumed())
+                .mapToLong(Reread::timeMs)
+                .max()
+                .orElse(0);
     }
 
     private void admit(CallContext call) throws ServiceException {

@@ -30,6 +30,7 @@ final class GroupMoves {
     // What the cluster has answered, by the name of the log.
     private final Map<String, Instant> created = new HashMap<>();
     private final Map<String, Boolean> nothingFinished = new HashMap<>();
+    private final Map<String, Boolean> isHidden = new HashMap<>();
     private final Map<String, Long> restoredEnds = new HashMap<>();
     private final Map<String, Long> hiddenMoveMs = new HashMap<>();
     private @Nullable Map<String, ConsumerGroups.Position> positions;
@@ -67,11 +68,27 @@ final class GroupMoves {
                                 && hasRecord(log, letter, stored).orElse(true));
     }
 
-    /** Returns whether the group has since been moved back in a log that the operator cannot see, and that may be the letter's. */
+    /** Returns whether the group has since been moved back in a log that is deleted or hidden from the operator, and that may be the letter's. */
     boolean mayHaveHiddenMove(DeadLetter letter, StoredRecord stored, String letterLog) {
         return areStored
                 && !readsLogOf(letter, stored)
                 && stored.timestamp().toEpochMilli() <= hiddenMoveMs.computeIfAbsent(letterLog, this::askForHiddenMove);
+    }
+
+    /** Returns whether the moves of the group may have gone with the letter's log, or with the group's position in it. */
+    boolean mayBeForgotten(DeadLetter letter, StoredRecord stored) {
+        return !readsLogOf(letter, stored) && !isHidden.computeIfAbsent(letter.log(), this::isHidden);
+    }
+
+    private boolean isHidden(String log) {
+        try {
+            var _ = walnut.describe(log);
+            return false;
+        } catch (WalnutException.PermissionDenied e) {
+            return true;
+        } catch (WalnutException.LogNotFound | WalnutException.InvalidRequest e) {
+            return false;
+        }
     }
 
     private long askForHiddenMove(String letterLog) {

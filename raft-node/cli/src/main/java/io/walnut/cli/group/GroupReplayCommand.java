@@ -87,7 +87,9 @@ final class GroupReplayCommand extends LetterCommand {
                 .map(log -> new LogReplay(walnut, origins, moves, log, target))
                 .toList());
         if (doubtful > 0) {
-            warn("letters from before the upgrade to 0.6.0, which could not be checked for a later seek: " + doubtful);
+            warn(
+                    "letters from before the upgrade to 0.6.0, or from a log that the group no longer reads, which could not be checked for a later seek: "
+                            + doubtful);
         }
         if (unchecked > 0) {
             warn("letters that could not be compared with their records, which are gone or not readable: " + unchecked);
@@ -156,10 +158,13 @@ final class GroupReplayCommand extends LetterCommand {
                     return;
                 }
                 checkMoveInOrigin(letter, stored, original);
-            } else if (!moves.areStored()) {
-                checkLetterFromBeforeUpgrade();
+                checkMovesUnderOtherNames(letter, stored);
+            } else {
+                checkMovesUnderOtherNames(letter, stored);
+                if (!moves.areStored() || moves.mayBeForgotten(letter, stored)) {
+                    checkUnknownMoves();
+                }
             }
-            checkMovesUnderOtherNames(letter, stored);
             if (pending.size() == STEP_RECORDS || pendingBytes + original.sizeBytes() > STEP_BYTES) {
                 flush(stored.offset());
             }
@@ -178,15 +183,15 @@ final class GroupReplayCommand extends LetterCommand {
                 }
                 requireEvenIfProcessed();
             } else if (moves.isFromCurrentLog(letter, stored)) {
-                checkLetterFromBeforeUpgrade();
+                checkUnknownMoves();
             }
         }
 
-        /** Nothing shows whether the group was moved back then. A person must decide; a program keeps the effect of earlier releases. */
-        private void checkLetterFromBeforeUpgrade() throws BadLetterException {
+        /** Nothing shows whether the group was moved back. A person must decide; a program keeps the effect of earlier releases. */
+        private void checkUnknownMoves() throws BadLetterException {
             if (terminal.interactive()) {
                 requireEvenIfProcessed();
-            } else {
+            } else if (!evenIfProcessed) {
                 doubtful++;
             }
         }
@@ -204,8 +209,8 @@ final class GroupReplayCommand extends LetterCommand {
             }
             if (!evenIfProcessed && moves.mayHaveHiddenMove(letter, stored, name)) {
                 throw new BadLetterException(
-                        "the group may have processed that record since, in a log that you may not see",
-                        "run the command with the right 'read' on log '" + letter.log()
+                        "the group may have processed that record since, in a log that you may not see or that is deleted",
+                        "undelete that log, or run the command with the right 'read' on log '" + letter.log()
                                 + "', or on all logs if the group no longer reads that one, or add --even-if-processed if the group has not processed the record",
                         "processed");
             }

@@ -723,6 +723,21 @@ class RedeliveryTest {
     }
 
     @Test
+    void aReplayKnowsOfASeekInADeletedLogAndWarnsAfterItsPurge() throws Exception {
+        create("dropped", LogSettings.KEEP_ALL, "poison");
+        failAll("dropped");
+        ports.cli("", "group seek dropped 0");
+        walnut.delete("dropped");
+        walnut.createLog("dropped.retries");
+        String replay = "group replay dropped dropped.dead --to dropped.retries";
+        assertThat(ports.run("", replay).err()).contains("may have processed that record");
+        assertThat(values("dropped.retries")).isEmpty();
+
+        walnut.purge(walnut.listDeleted("dropped").getFirst());
+        assertThat(ports.run("", replay).err()).contains("could not be checked for a later seek: 1");
+    }
+
+    @Test
     void aSuccessorDoesNotHideTheSeekInARenamedLog() throws Exception {
         create("succeeded", LogSettings.KEEP_ALL, "poison");
         failAll("succeeded");

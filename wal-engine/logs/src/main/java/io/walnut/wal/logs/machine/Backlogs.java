@@ -82,9 +82,9 @@ public final class Backlogs {
         return log == null ? Map.of() : log.cursors();
     }
 
-    /** Returns where and when a cursor or queue has begun to read, with the times that readers see. */
+    /** Returns where and when a cursor or queue has begun to read, with the times that readers see. The log may be a deleted one. */
     public List<Reread> rereads(long logId, String cursor) {
-        LogState log = byId.get(logId);
+        LogState log = byId.stored(logId);
         if (log == null || !log.hasExtras()) {
             return List.of();
         }
