@@ -125,10 +125,11 @@ final class WholeRestore {
             cluster.importState(
                     target,
                     log.targetId,
-                    new LogExport(state).stateOf(log.source.id(), version, renames, changes, old -> {
-                        deadLetterLogs.add(deadLetterLog(old));
-                        return deadLetterLog(old);
-                    }));
+                    new LogExport(state, backup.backup().precedes(begun.getHistory()))
+                            .stateOf(log.source.id(), version, renames, changes, old -> {
+                                deadLetterLogs.add(deadLetterLog(old));
+                                return deadLetterLog(old);
+                            }));
         }
         deadLetterLogs.forEach(this::createIfAbsent);
         var _ = cluster.call(

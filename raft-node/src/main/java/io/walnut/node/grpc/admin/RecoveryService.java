@@ -57,7 +57,8 @@ public final class RecoveryService extends RecoveryServiceGrpc.RecoveryServiceIm
             RestoreOperations.Target target = target(request.getTarget());
             var response = BeginRestoreResponse.newBuilder()
                     .setWorkingName(target.workingName())
-                    .setArchives(restores.archives());
+                    .setArchives(restores.archives())
+                    .setHistory(restores.historyId());
             restores.begin(CallContexts.current(), target, starts)
                     .forEach(log -> response.addLogIds(log.id()).addEndOffsets(log.endOffset()));
             return response.build();

@@ -112,6 +112,10 @@ public final class RestoreOperations {
         this.meter = new AppendMeter(metrics);
     }
 
+    public String historyId() {
+        return replica.historyId();
+    }
+
     public boolean archives() {
         return config.tierStore().isPresent();
     }

@@ -15,8 +15,17 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.function.UnaryOperator;
 
-/** Reads what a restore needs beside the records. For a state that was loaded from a backup, and that no command changes meanwhile. */
-public record LogExport(LogStateMachine state) {
+/**
+ * Reads what a restore needs beside the records. For a state that was loaded from a backup, and that no command changes meanwhile.
+ *
+ * @param sameCluster whether the backup is of the cluster that gets the copy. A restored cluster has the ids of the old one, but may have
+ *     other records under them
+ */
+public record LogExport(LogStateMachine state, boolean sameCluster) {
+    public LogExport(LogStateMachine state) {
+        this(state, true);
+    }
+
     /** For a copy that gets the name of its source, in a state of the same version. */
     public byte[] stateOf(long logId, Map<Setting, Long> changes, UnaryOperator<String> deadLetterLog) {
         return stateOf(logId, state.version(), false, changes, deadLetterLog);
@@ -68,6 +77,9 @@ public record LogExport(LogStateMachine state) {
                             + ", which the state of this cluster cannot store; run 'walnut upgrade finalize' first");
                 }
             });
+        }
+        if (!sameCluster) {
+            copy.setOrigin(source.origin().ofCopy(source.id, 0));
         }
         copy.limitTo(targetVersion);
         return Image.encode(copy);

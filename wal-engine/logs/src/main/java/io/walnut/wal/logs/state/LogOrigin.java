@@ -23,15 +23,19 @@ public record LogOrigin(long endOffset, List<Source> sources) {
         sources = List.copyOf(sources);
     }
 
-    /** Returns the origin of a copy of the log that has this origin, and this id and end. */
+    /** Returns the origin of a copy of the log that has this origin, and this id and end. A source with that id limits what is shared. */
     public LogOrigin ofCopy(long logId, long end) {
+        long shared = sources.stream()
+                .filter(source -> source.logId == logId)
+                .mapToLong(Source::sharedEnd)
+                .reduce(end, Math::min);
         return new LogOrigin(
                 end,
                 Stream.concat(
                                 sources.stream()
                                         .filter(source -> source.logId != logId)
                                         .map(source -> new Source(source.logId, Math.min(source.sharedEnd, end))),
-                                Stream.of(new Source(logId, end)))
+                                Stream.of(new Source(logId, shared)))
                         .toList());
     }
 

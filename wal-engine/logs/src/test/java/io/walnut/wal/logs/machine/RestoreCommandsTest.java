@@ -30,6 +30,7 @@ import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The state of a restored log comes from a client, so no content of it may prevent a member from applying commands or loading its image. */
 class RestoreCommandsTest {
@@ -84,6 +85,25 @@ class RestoreCommandsTest {
         assertThat(result.outcomes().getFirst().taken())
                 .extracting(JobRange::from, JobRange::to, JobRange::attempts)
                 .containsExactly(tuple(0L, 2L, 1));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aCopyFromAnotherClusterSharesNoRecordWithTheLogOfItsId(boolean sameCluster) throws Exception {
+        LogStateMachine state = beforeTheLastStep();
+        for (long source = 1; source <= 2; source++) {
+            byte[] bytes = new LogExport(state, sameCluster).stateOf(source, Map.of(), name -> name);
+            apply(state, new Command.ImportState(source + 2, 0, ByteBuffer.wrap(bytes)));
+        }
+        assertThat(apply(state, new Command.FinishRestore(WORKING, "u", false))).isInstanceOf(Result.Done.class);
+
+        Logs logs = state.logs();
+        long end = logs.describe(3).orElseThrow().endOffset();
+        assertThat(end).isPositive();
+        assertThat(logs.sharedEnd(
+                        logs.ancestry(3).orElseThrow(), logs.ancestry(1).orElseThrow()))
+                .isEqualTo(sameCluster ? end : 0);
+        assertThat(logs.restored(3).endOffset()).isEqualTo(end);
     }
 
     @Test
