@@ -375,7 +375,14 @@ class EffectPermissionsTest {
     @Test
     void aLogThatClosesAGapPutsNothingOnTheLogsOfOthers() throws Exception {
         user.java.createLog("back/0");
-        user.java.queue("back/0", "q").create(QueueSettings.DEFAULTS.withDeadLetterLog("free-back"));
+        user.java.queue("back/0", "own").create(QueueSettings.DEFAULTS.withDeadLetterLog("free-back"));
+        DeletedLog withOwnQueue = delete("back/0");
+        admin.java.createLog("back/1");
+        user.java.undelete(withOwnQueue, "back/0");
+        assertThat(admin.java.details("back/1").cursors()).isEmpty();
+
+        admin.java.delete("back/1");
+        admin.java.queue("back", "common").create(QueueSettings.DEFAULTS.withDeadLetterLog("free-back"));
         DeletedLog deleted = delete("back/0");
         Stream.of("back/1", "fill/2", "tenant/0", "tenant/2").forEach(admin.java::createLog);
         assertThatThrownBy(() -> user.java.undelete(deleted, "back/0"))
