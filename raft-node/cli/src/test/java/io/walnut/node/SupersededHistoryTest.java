@@ -7,6 +7,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
+import io.walnut.node.keys.HiddenValues;
+import io.walnut.node.keys.KeyIndex;
+import io.walnut.node.keys.TopicTrims;
+import io.walnut.node.task.Environment;
 import io.walnut.protocol.v1.DeleteLogRequest;
 import io.walnut.protocol.v1.LogServiceGrpc;
 import io.walnut.protocol.v1.TopicServiceGrpc;
@@ -15,7 +19,10 @@ import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -26,6 +33,9 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("full")
 class SupersededHistoryTest {
     private static final byte[] KEY = "k".getBytes(UTF_8);
+
+    @TempDir
+    Path keyDirectory;
 
     private StorageCluster cluster;
     private Walnut walnut;
@@ -165,6 +175,38 @@ class SupersededHistoryTest {
         walnut.delete("beside");
         var single = walnut.listDeleted("beside").getFirst();
         assertThatThrownBy(() -> walnut.undelete(single, "t/3")).hasMessageContaining("a gap in its history");
+    }
+
+    @Test
+    void aPartitionDoesNotReturnBetweenThePreparationOfATrimAndTheTrim() throws Exception {
+        walnut.append("t/2", put("a"));
+        deleteLastPartition();
+        walnut.append("t/1", put("b"));
+        prepareTrim("t/1", this::apply);
+        var deleted = walnut.listDeleted("t/2").getFirst();
+        assertThatThrownBy(() -> walnut.undelete(deleted, "t/2")).hasMessageContaining("a gap in its history");
+    }
+
+    @Test
+    void aTrimIsPreparedAgainIfAPartitionHasReturnedMeanwhile() {
+        walnut.append("t/2", put("a"));
+        deleteLastPartition();
+        walnut.append("t/1", put("b"));
+        assertThatThrownBy(() -> prepareTrim("t/1", notice -> {
+                    walnut.undelete(walnut.listDeleted("t/2").getFirst(), "t/2");
+                    apply(notice);
+                }))
+                .hasMessageContaining("has got or lost a partition");
+        walnut.trim("t/1", 1);
+        assertThat(history()).isEmpty();
+    }
+
+    private void prepareTrim(String log, TopicTrims.Applier<RuntimeException> applier) throws Exception {
+        var pages = cluster.member(1).logs().pages();
+        try (var keys = new KeyIndex(pages, keyDirectory, CompletableFuture::new, () -> false, Environment.system())) {
+            new TopicTrims(pages, new HiddenValues(pages, keys, Environment.system()), Environment.system())
+                    .prepare(Map.of(walnut.describe(log).id(), 1L), Duration.ofSeconds(10), applier);
+        }
     }
 
     private void deleteLastPartition() {

@@ -3,6 +3,7 @@ package io.walnut.node.keys;
 import com.google.common.cache.Cache;
 import com.google.common.cache.CacheBuilder;
 import com.google.common.collect.Lists;
+import com.google.common.collect.Maps;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.read.RecordScan;
 import io.walnut.node.task.Environment;
@@ -78,15 +79,36 @@ public final class TopicTrims {
         LogStateMachine state = pages.state();
         return state.supports(StateVersion.SUPERSEDED_VALUES)
                         && state.logs().policy(logId).findsKeys()
-                ? HiddenValues.topicOf(state, logId)
+                ? HiddenValues.topicOf(state, logId).or(() -> new RemovalNotices(state).topicAwaitingNotice(logId))
                 : Optional.empty();
+    }
+
+    /** Returns whether {@link #prepare} has anything to do. May read index files. */
+    public boolean needPreparation(Map<Long, Long> trims) {
+        return !notices(trims).isEmpty() || !needingSearch(trims).isEmpty();
+    }
+
+    private List<Command> notices(Map<Long, Long> trims) {
+        LogStateMachine state = pages.state();
+        List<Command> notices = new ArrayList<>();
+        new TreeMap<>(trims)
+                .forEach((logId, offset) -> state.logs()
+                        .describe(logId)
+                        .filter(log -> log.startOffset() < offset)
+                        .flatMap(_ -> new RemovalNotices(state).notice(logId, offset))
+                        .ifPresent(notices::add));
+        return notices;
+    }
+
+    private Map<Long, Long> generations(Map<Long, Long> trims) {
+        return Maps.toMap(trims.keySet(), new RemovalNotices(pages.state())::generation);
     }
 
     /**
      * Returns the logs that would lose a record newer than one that their topic keeps, if all trims were applied at once. The list is empty
      * if all partitions are trimmed at the same append time. May read index files.
      */
-    public List<Long> needingSearch(Map<Long, Long> trims) {
+    private List<Long> needingSearch(Map<Long, Long> trims) {
         LogStateMachine state = pages.state();
         Map<Long, Long> oldestKept = new HashMap<>();
         List<Long> logIds = new ArrayList<>();
@@ -96,6 +118,7 @@ public final class TopicTrims {
                                 .describe(logId)
                                 .filter(log -> log.startOffset() < offset)
                                 .isPresent())
+                        .filter(topic -> topic.partitions() > 1)
                         .filter(topic -> storedMsAt(logId, offset - 1, BatchSummary::lastMs)
                                 >= oldestKept.computeIfAbsent(topic.id(), _ -> oldestKeptMs(topic, trims)))
                         .ifPresent(_ -> logIds.add(logId)));
@@ -133,6 +156,7 @@ public final class TopicTrims {
     public <E extends Exception> void prepare(Map<Long, Long> trims, Duration patience, Applier<E> applier)
             throws IOException, TimeoutException, E {
         long deadlineNanos = environment.nanoTime() + patience.toNanos();
+        Map<Long, Long> generations = generations(trims);
         for (long logId : needingSearch(trims)) {
             var progress = new Searched(
                     logId, topicOf(logId).map(KnownTopic::partitions).orElse(0));
@@ -151,6 +175,12 @@ public final class TopicTrims {
                     throw new TimeoutException("the search has reached offset " + next);
                 }
             }
+        }
+        for (Command notice : notices(trims)) {
+            applier.apply(notice);
+        }
+        if (!generations.equals(generations(trims))) {
+            throw new TimeoutException("the topic has got or lost a partition meanwhile");
         }
     }
 

@@ -1,6 +1,7 @@
 package io.walnut.node.retention;
 
 import io.walnut.node.keys.HiddenValues;
+import io.walnut.node.keys.RemovalNotices;
 import io.walnut.node.read.LogDeletedException;
 import io.walnut.node.read.PageReader;
 import io.walnut.node.read.RecordScan;
@@ -90,6 +91,9 @@ final class KeyCompaction {
     private @Nullable List<HiddenValues.Candidate> candidates;
 
     private long candidateBytes;
+
+    /** See {@link RemovalNotices#generation}. As it was when the current round began. */
+    private long generation;
 
     private Compaction before = Compaction.NONE;
 
@@ -215,6 +219,7 @@ final class KeyCompaction {
     private void remove(long clean, Superseded superseded) throws IOException {
         expiresMs = Compaction.NEVER;
         roundEnd = clean;
+        generation = new RemovalNotices(pages.state()).generation(logId);
         candidates = HiddenValues.topicOf(pages.state(), logId).isPresent() ? new ArrayList<>() : null;
         if (before.cleanOffset() < clean
                 && knownGaps.within(before.cleanOffset(), clean).offsets() > 0) {
@@ -341,6 +346,13 @@ final class KeyCompaction {
         if (!stateChecksLag && pages.state().logs().policy(logId).minCompactionLagMs() > policy.minCompactionLagMs()) {
             throw new ConcurrentModificationException(
                     "the compaction lag of the log was raised meanwhile; compact it again");
+        }
+        if (forgottenEnd > 0) {
+            new RemovalNotices(pages.state()).notice(logId, 0).ifPresent(apply);
+            if (new RemovalNotices(pages.state()).generation(logId) != generation) {
+                throw new ConcurrentModificationException(
+                        "the topic has got or lost a partition meanwhile; compact it again");
+            }
         }
         if (pages.state().supports(StateVersion.DELETE_HOLDS)) {
             stored = holds();

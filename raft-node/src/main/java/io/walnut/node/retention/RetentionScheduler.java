@@ -156,7 +156,7 @@ public final class RetentionScheduler implements AutoCloseable {
                         .filter(due -> trims.topicOf(due.logId()).isEmpty())
                         .toList());
                 for (List<Command.Retain.Due> topic : byTopic(logs)) {
-                    if (trims.needingSearch(offsets(topic)).isEmpty()) {
+                    if (!trims.needPreparation(offsets(topic))) {
                         ready.addAll(topic);
                     } else {
                         leftOut = true;

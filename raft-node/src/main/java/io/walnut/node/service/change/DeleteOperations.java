@@ -125,7 +125,7 @@ public final class DeleteOperations {
     /** Deletes a single log, or the last partition of a topic. */
     private CompletableFuture<LogInfo> submit(CallContext call, LogInfo log) throws ServiceException {
         var series = new LogSeries(log.name(), log.id(), 0);
-        Optional<KnownTopic> topic = replica.trims().topicOf(log.id());
+        Optional<KnownTopic> topic = replica.trims().topicOf(log.id()).filter(found -> found.partitions() > 1);
         if (topic.isPresent()) {
             requireNoUnreadDelete(call, topic.get(), log);
             marks.prepare(call, log.name(), Map.of(log.id(), log.endOffset()));

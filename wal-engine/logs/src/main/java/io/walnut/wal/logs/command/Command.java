@@ -526,7 +526,7 @@ public sealed interface Command {
 
     /**
      * Notes that the values at these offsets of a partition have been replaced by records in another partition, which is about to be trimmed.
-     * The values stay in the log.
+     * The values stay in the log. Without offsets, it only announces a removal, after which a deleted partition of the topic needs force to return.
      *
      * @param trimOffset the start offset at which the partition {@code trimmedId} no longer has those records
      */

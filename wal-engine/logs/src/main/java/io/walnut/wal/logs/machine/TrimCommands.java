@@ -122,6 +122,9 @@ record TrimCommands(
             return Results.rejected(
                     Reason.SERIES_CHANGED, "the partition with the id " + supersede.trimmedId() + " has been deleted");
         }
+        if (supersede.offsets().size() == 0) {
+            keyState.metadata.forgetting(trimmed, 0);
+        }
         int partition = LogName.partitionNumber(log.name());
         // A value that another trim has removed does not wait for this one.
         OffsetRanges unmarked = supersede.offsets().minus(log.superseded());

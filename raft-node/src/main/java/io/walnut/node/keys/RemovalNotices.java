@@ -1,0 +1,48 @@
+package io.walnut.node.keys;
+
+import io.walnut.wal.logs.KeyMetadata;
+import io.walnut.wal.logs.KnownTopic;
+import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.Command;
+import io.walnut.wal.logs.gaps.OffsetRanges;
+import io.walnut.wal.logs.machine.LogStateMachine;
+import java.util.Optional;
+
+/**
+ * Keeps a deleted partition from returning between the moment at which the leader judges the removal of a key's newest record, and the
+ * removal itself. Its older values would then count again.
+ *
+ * <p>An undelete is refused once the topic has lost such a record, so the leader first commits a notice that has the same effect. If the
+ * topic's {@link #generation} is still that of the judgement afterwards, no partition has returned, and none can.
+ */
+public record RemovalNotices(LogStateMachine state) {
+    /** Returns a number that changes when a partition joins or leaves the topic of a log. */
+    public long generation(long logId) {
+        return topicOf(logId)
+                .map(topic -> state.keys().metadata(topic.id()).generation())
+                .orElse(0L);
+    }
+
+    /** Returns the notice that must be committed before a log loses records, if one is needed. */
+    public Optional<Command> notice(long logId, long endOffset) {
+        return topicAwaitingNotice(logId).map(_ -> new Command.Supersede(logId, OffsetRanges.NONE, logId, endOffset));
+    }
+
+    Optional<KnownTopic> topicAwaitingNotice(long logId) {
+        return topicOf(logId).filter(topic -> {
+            KeyMetadata ofTopic = state.keys().metadata(topic.id());
+            return ofTopic.deletedEnd() > 0 && state.keys().metadata(logId).forgottenLsn() <= ofTopic.generation();
+        });
+    }
+
+    private Optional<KnownTopic> topicOf(long logId) {
+        if (!state.supports(StateVersion.KEY_VERSIONS)
+                || !state.logs().policy(logId).findsKeys()) {
+            return Optional.empty();
+        }
+        return state.logs()
+                .describe(logId)
+                .flatMap(log -> state.topics().of(log.name()))
+                .filter(topic -> topic.state().declared());
+    }
+}
