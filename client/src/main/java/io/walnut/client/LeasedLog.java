@@ -33,8 +33,8 @@ final class LeasedLog {
     private final Thread thread;
     private volatile @Nullable LogReader reader;
 
-    /** Only a hint, because the answer to an extension may be older than the last commit. */
-    private volatile boolean hasRedeliveries;
+    /** The first offset to deliver again, or -1. Only a hint, because the answer to an extension may be older than the last commit. */
+    private volatile long nextRedelivery;
 
     /** The records below {@code limit} may be processed, unless the topic has a later boundary than {@code lastBoundary}. */
     private long limit = TopicBoundaries.FUTURE;
@@ -55,7 +55,7 @@ final class LeasedLog {
         this.walnut = walnut;
         this.lease = taken.lease();
         this.duration = duration;
-        this.hasRedeliveries = !taken.redeliveries().isEmpty();
+        this.nextRedelivery = firstRedelivery(taken);
         this.options = options;
         this.progress = progress;
         this.reports = reports;
@@ -89,12 +89,22 @@ final class LeasedLog {
             BatchProcessor.Call call = processor.call();
             reports.add(
                     name(),
-                    call != null ? call.offset() : redelivering >= 0 ? redelivering : processor.cursor(),
+                    call != null ? call.offset() : redelivering >= 0 ? redelivering : nextOffset(),
                     call == null ? 0 : call.records(),
                     failure.getClass().getSimpleName(),
                     DeadLetter.describe(failure));
         }
         onFailure.accept(failure);
+    }
+
+    /** Returns the offset of a record that is held up. The cursor may be at the end of the log, where a failure holds up nothing. */
+    private long nextOffset() {
+        long redelivery = nextRedelivery;
+        return redelivery >= 0 ? redelivery : processor.cursor();
+    }
+
+    private static long firstRedelivery(AdminCalls.Leased leased) {
+        return leased.redeliveries().isEmpty() ? -1 : leased.redeliveries().get(0);
     }
 
     private void follow() throws Exception {
@@ -131,7 +141,7 @@ final class LeasedLog {
     }
 
     private void redeliver() throws Exception {
-        while (hasRedeliveries && isWorking()) {
+        while (nextRedelivery >= 0 && isWorking()) {
             List<Long> offsets = renew().redeliveries();
             long finishedEnd = offsets.isEmpty() ? 0 : cancelIfCompacted(offsets.get(0));
             for (long offset : offsets) {
@@ -185,7 +195,7 @@ final class LeasedLog {
     private AdminCalls.Leased renew() {
         AdminCalls.Leased renewed = walnut.admin.lease(
                 name(), lease.cursor(), lease.owner(), duration, lease.epoch(), progress.readsWholeTopicOf(name()));
-        hasRedeliveries = !renewed.redeliveries().isEmpty();
+        nextRedelivery = firstRedelivery(renewed);
         return renewed;
     }
 
@@ -255,7 +265,7 @@ final class LeasedLog {
         if (listening.compareTo(time) > 0) {
             reports.add(
                     name(),
-                    processor.cursor(),
+                    nextOffset(),
                     0,
                     "SlowHandler",
                     "the listener has not finished after " + listening.toSeconds() + " s");

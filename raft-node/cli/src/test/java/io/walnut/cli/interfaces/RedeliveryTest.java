@@ -494,6 +494,22 @@ class RedeliveryTest {
     }
 
     @Test
+    void aListenerThatHoldsUpOnlyARedeliveryIsShown() throws Exception {
+        create("held", LogSettings.KEEP_ALL, "poison");
+        failAll("held");
+        ports.cli("", redeliver("held"));
+        var listener = new Worker.Listener() {
+            @Override
+            public void assigned(String log, long offset) throws IOException {
+                throw new IOException("cannot load the state");
+            }
+        };
+        try (Worker _ = worker("held").listener(listener).start((_, _) -> List.of())) {
+            await(() -> ports.cli("", "group describe held").contains("cannot load the state"));
+        }
+    }
+
+    @Test
     @Tag("slow") // a call counts as slow after a minute
     void aListenerThatHangsIsShown() throws Exception {
         create("loading", LogSettings.KEEP_ALL, "a");
