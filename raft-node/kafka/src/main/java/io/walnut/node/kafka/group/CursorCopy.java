@@ -95,6 +95,11 @@ final class CursorCopy {
         }
     }
 
+    /** A new log lacks the cursors, or has those of a backup, and its groups may never commit again. */
+    synchronized void replaced(List<OffsetCommitKey> keys) {
+        changed.addAll(keys);
+    }
+
     /** Like {@link #committed}, but keeps nothing for the many old deletes whose cursors are gone. */
     synchronized void loaded(GroupRecord record) {
         if (record.key() instanceof OffsetCommitKey key) {

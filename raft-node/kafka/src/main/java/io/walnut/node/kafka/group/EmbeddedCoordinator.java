@@ -165,6 +165,7 @@ final class EmbeddedCoordinator implements AutoCloseable {
     void maintain() throws ServiceException, InterruptedException {
         long nextRefreshNanos = System.nanoTime();
         long nextCopyNanos = nextRefreshNanos;
+        long copiedCatalog = -1;
         while (true) {
             requireCurrent();
             settleTransactions();
@@ -176,6 +177,11 @@ final class EmbeddedCoordinator implements AutoCloseable {
                 nextRefreshNanos = endNanos + Math.min(LONGEST_REST_NANOS, REST * (endNanos - nowNanos));
             }
             if (nowNanos - nextCopyNanos >= 0) {
+                long catalog = service.coordinators().catalogVersion();
+                if (catalog != copiedCatalog) {
+                    copiedCatalog = catalog;
+                    cursors.replaced(offsetLogs.inReplacedLogs());
+                }
                 cursors.copy(request -> fetchOffsets(Groups.OWN_REQUEST, request, false));
                 joined.forgetGone(groups -> lifetime.await(kafka.describeGroups(Groups.OWN_REQUEST, groups)));
                 nextCopyNanos = nowNanos + COPY_NANOS;

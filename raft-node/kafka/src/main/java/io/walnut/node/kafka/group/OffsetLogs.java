@@ -1,10 +1,13 @@
 package io.walnut.node.kafka.group;
 
+import com.google.common.collect.Maps;
 import io.walnut.node.kafka.topic.Topics;
 import io.walnut.node.service.NodeService;
 import io.walnut.wal.logs.LogAncestry;
 import io.walnut.wal.logs.LogInfo;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.apache.kafka.common.TopicPartition;
@@ -124,6 +127,26 @@ final class OffsetLogs {
             }
         }
         return limits;
+    }
+
+    /** Returns the offsets that were committed in another log than their partition has now. */
+    List<OffsetCommitKey> inReplacedLogs() {
+        Map<GroupTopic, Map<Integer, Commit>> all;
+        synchronized (this) {
+            all = Map.copyOf(Maps.transformValues(commits, Map::copyOf));
+        }
+        List<OffsetCommitKey> keys = new ArrayList<>();
+        all.forEach((topic, partitions) -> partitions.forEach((partition, commit) -> {
+            if (log(topic.topic, partition)
+                    .filter(log -> sharedEnd(log, commit) != Long.MAX_VALUE)
+                    .isPresent()) {
+                keys.add(new OffsetCommitKey()
+                        .setGroup(topic.group)
+                        .setTopic(topic.topic)
+                        .setPartition(partition));
+            }
+        }));
+        return keys;
     }
 
     private long sharedEnd(LogInfo log, Commit commit) {

@@ -321,6 +321,7 @@ class ConsumerGroupsTest {
         get(admin.createPartitions(Map.of("regrown", NewPartitions.increaseTo(2)))
                 .all());
         assertThat(offsets(admin, "regrown")).isEqualTo(Map.of(first, 3L, last, 0L));
+        await(() -> cluster.walnut().cursor("regrown/1", "kafka/regrown").isPresent());
         loadOffset("unrelated", topicId);
         assertThat(fetch(cluster, "of-0.5.0", last, true)).isEqualTo("0");
         assertThat(fetch(cluster, "regrown", last, true))
