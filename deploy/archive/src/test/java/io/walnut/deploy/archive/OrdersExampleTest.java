@@ -49,7 +49,7 @@ class OrdersExampleTest {
                 Files.readString(outbox)
                         .replace(
                                 ", AppendCondition.idempotencyKey(row.id()));",
-                                "); if (row == rows.get(0)) { java.util.concurrent.locks.LockSupport.parkNanos(500_000_000); }"));
+                                "); if (position == positions.get(0)) { java.util.concurrent.locks.LockSupport.parkNanos(500_000_000); }"));
         example.build();
 
         Result result = runUnderFaults("none", 1.6, 40);
