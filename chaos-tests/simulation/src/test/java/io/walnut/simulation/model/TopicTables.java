@@ -36,6 +36,14 @@ public record TopicTables(Model model) {
         if (!isValue(value) || !model.topics.isDeclared(value.log)) {
             return false;
         }
+        // "unless a delete follows them in their own partition"
+        if (ofKey(value.log, value)
+                .anyMatch(own -> own.offset > value.offset
+                        && !own.redundant
+                        && !isValue(own)
+                        && own.removedIndex > model.index())) {
+            return false;
+        }
         List<ModelRecord> all = Stream.concat(ofKey(value.log, value), elsewhere(value))
                 .filter(record -> !record.redundant && record.removal != ModelRecord.Removal.ABORTED)
                 .toList();
