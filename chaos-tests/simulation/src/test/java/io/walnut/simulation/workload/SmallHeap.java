@@ -62,7 +62,11 @@ public final class SmallHeap implements Activity {
         this.limitBytes = scene.model.index() < 2 ? chosen : 0;
         if (limitBytes > 0) {
             scene.scheduler.say("The limit of the heap is " + limitBytes + " bytes.");
-            scene.troubles.add(Duration.ZERO, () -> mayRefuse(scene), ServiceException.Code.HEAP_FULL);
+            scene.troubles.add(
+                    Duration.ZERO,
+                    () -> mayRefuse(scene),
+                    ServiceException.Code.HEAP_FULL,
+                    ServiceException.Code.OVERLOADED);
             for (SimulatedNode node : scene.group.nodes) {
                 node.heapBytes = HEAP_PER_LIMIT * limitBytes;
                 node.afterCommand = state -> checkUsage(node, state.heapUsage());
