@@ -68,7 +68,8 @@ final class HandlerMethod {
         this.takesReceived = erased(element) == Received.class;
         this.valueType = takesReceived ? content(element) : element;
         values.require(valueType);
-        if (types.unknown().stream().anyMatch(variable -> variable.getGenericDeclaration() instanceof Class)) {
+        if (types.unknown().stream()
+                .anyMatch(variable -> !variable.getGenericDeclaration().equals(declared))) {
             LOG.warn(
                     "{}: the bean leaves {} open, so values are read as {}; declare it with its type arguments, as in 'Handler<Order>'",
                     name,

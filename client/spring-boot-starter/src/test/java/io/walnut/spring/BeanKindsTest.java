@@ -6,6 +6,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.params.provider.Arguments.arguments;
 
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
 import com.fasterxml.jackson.annotation.JsonFormat;
 import io.walnut.chaos.sim.SimCluster;
 import io.walnut.chaos.sim.WalnutCluster;
@@ -38,6 +41,7 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.slf4j.LoggerFactory;
 import org.springframework.aop.Advisor;
 import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.aop.framework.ProxyFactoryBean;
@@ -183,6 +187,24 @@ class BeanKindsTest {
     @MethodSource("refused")
     void theApplicationDoesNotStart(Class<?> kind, String reason) {
         assertThatThrownBy(() -> start(kind).close()).hasStackTraceContaining(reason);
+    }
+
+    @Test
+    void aTypeThatAGenericFactoryLeavesOpenGetsAWarning() {
+        var logger = (Logger) LoggerFactory.getLogger(HandlerMethod.class);
+        var warnings = new ListAppender<ILoggingEvent>();
+        warnings.start();
+        append("open");
+        try {
+            // Spring Boot resets the loggers before it calls the initializers.
+            application("open", FromGenericFactory.class, Starter.class)
+                    .initializers(context -> logger.addAppender(warnings))
+                    .run()
+                    .close();
+        } finally {
+            logger.detachAppender(warnings);
+        }
+        assertThat(warnings.list).anyMatch(event -> event.getFormattedMessage().contains("the bean leaves [E] open"));
     }
 
     @Test
@@ -379,6 +401,16 @@ class BeanKindsTest {
     }
 
     public static class InheritedThroughBridge extends PackagePrivate<Order> {}
+
+    static class FromGenericFactory {
+        @Bean
+        <E> Lambda.Annotated<?> function() {
+            return new Lambda.Annotated<E>() {
+                @Override
+                public void take(Envelope<E> envelope) {}
+            };
+        }
+    }
 
     static class Lambda {
         interface Annotated<T> {
