@@ -133,7 +133,7 @@ public final class GroupOperations {
         return require(call, name);
     }
 
-    /** Returns when a group was last moved back in a log that is deleted or that the caller may not see, or 0. Whoever replays its letters must know that. */
+    /** Returns when a group was last moved back in a log that is deleted or that the caller may not see, or 0. Whoever replays its letters must know that. Logs that cannot be the origin of any of the letters do not count. */
     public long lastHiddenRereadMs(CallContext call, String group, String letters) throws ServiceException {
         call.authorize(ServiceOperation.MOVE_CURSOR, letters);
         admit(call);
@@ -145,7 +145,11 @@ public final class GroupOperations {
         Stream<LogInfo> deleted = replica.deletedLogs()
                 .recoverableUpTo(Long.MAX_VALUE)
                 .flatMap(deletion -> replica.deletedLogs().describeLogs(deletion.id()).stream());
+        long lastLetterMs = replica.find(letters).map(LogInfo::lastAppendMs).orElse(Long.MAX_VALUE);
         return Stream.concat(hidden, deleted)
+                .filter(log -> log.endOffset() > 0
+                        && (log.createdMs() <= lastLetterMs
+                                || replica.logs().restored(log.id()).endOffset() > 0))
                 .flatMap(log -> backlogs.rereads(log.id(), group).stream())
                 .filter(reread -> !reread.assumed())
                 .mapToLong(Reread::timeMs)

@@ -136,6 +136,8 @@ class ReplayPermissionsTest {
     void aMoveInALogThatTheOperatorCannotSeeNeedsADecision() throws Exception {
         admin.java.createLog("retries");
         admin.java.createLog("narrow-letters");
+        admin.java.createLog("unseen");
+        admin.java.append("unseen", Record.of("forged".getBytes(UTF_8)));
         for (String origin : List.of("unseen", "narrow-gone")) {
             String replay = "group replay " + origin + " narrow-letters --to retries";
             admin.java.append("narrow-letters", forgedLetter(origin, origin));
@@ -143,7 +145,6 @@ class ReplayPermissionsTest {
                     .as("without any move")
                     .contains("retries=1");
 
-            admin.java.createLogIfAbsent("unseen");
             admin.java.commitCursor("unseen", origin, 0);
             assertThatThrownBy(() -> user.command(replay))
                     .hasMessageContainingAll("'" + origin + "'", "the right 'read'", "--even-if-processed");

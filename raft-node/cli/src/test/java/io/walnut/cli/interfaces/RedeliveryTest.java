@@ -754,6 +754,21 @@ class RedeliveryTest {
     }
 
     @Test
+    void aLogThatIsYoungerThanAllLettersDoesNotStopTheirReplay() throws Exception {
+        create("elder", LogSettings.KEEP_ALL, "poison");
+        failAll("elder");
+        walnut.delete("elder");
+        Instant lastLetter = records("elder.dead").getLast().timestamp();
+        await(() -> Instant.now().isAfter(lastLetter.plusMillis(1)));
+        create("younger", LogSettings.KEEP_ALL, "unrelated");
+        walnut.commitCursor("younger", "elder", 0);
+        walnut.delete("younger");
+        walnut.createLog("elder.retries");
+        ports.cli("", "group replay elder elder.dead --to elder.retries");
+        assertThat(values("elder.retries")).containsExactly("poison");
+    }
+
+    @Test
     void aSuccessorDoesNotHideTheSeekInARenamedLog() throws Exception {
         create("succeeded", LogSettings.KEEP_ALL, "poison");
         failAll("succeeded");
