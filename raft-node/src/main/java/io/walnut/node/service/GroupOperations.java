@@ -405,8 +405,8 @@ public final class GroupOperations {
     private void moveCursorsAndQueues(CallContext call, ConsumerGroup group, List<LogOffset> targets)
             throws ServiceException {
         shares.authorize(call, ServiceOperation.SEEK_GROUP, group.name());
-        Optional<LogSeries> topic =
-                cursors.wholeTopic(targets.stream().map(LogOffset::log).toList());
+        Optional<LogSeries> topic = cursors.wholeTopic(
+                call, group.name(), targets.stream().map(LogOffset::log).toList());
         List<LogOffset> plain = new ArrayList<>();
         List<QueueRequest> resets = new ArrayList<>();
         for (LogOffset each : targets) {

@@ -621,6 +621,17 @@ class EffectPermissionsTest {
     }
 
     @Test
+    void aRightOnTheFirstNumberedLogGivesLaterOnesNoCursor() throws Exception {
+        admin.java.createLog("guest/0");
+        admin.command("acl add user all --topic guest/0");
+        user.java.partitioned("guest").commitCursor("own", Map.of("guest/0", 0L));
+        admin.java.partitioned("guest").commitCursor("common", Map.of("guest/0", 0L));
+        admin.java.createLog("guest/1");
+        assertThat(admin.java.details("guest/0").cursors()).containsOnlyKeys("own", "common");
+        assertThat(admin.java.details("guest/1").cursors()).containsOnlyKeys("common");
+    }
+
+    @Test
     void aPauseOfNumberedLogsGivesNoneOfThemAQueue() throws Exception {
         admin.java.createLog("tenant/0");
         admin.java.createLog("tenant/1");

@@ -12,6 +12,7 @@ import io.walnut.node.service.call.ServiceInternal;
 import io.walnut.node.service.call.ServiceOperation;
 import io.walnut.node.service.coordinator.ConsumerGroup;
 import io.walnut.node.service.coordinator.ShareQueues;
+import io.walnut.node.service.log.LogCatalog;
 import io.walnut.node.service.log.LogLookup;
 import io.walnut.node.service.log.LogOffset;
 import io.walnut.node.service.log.OffsetSpec;
@@ -153,9 +154,9 @@ public final class CursorOperations {
         });
     }
 
-    /** Returns the stored topic whose partitions are exactly these logs, in order. */
+    /** Returns the stored topic whose partitions are exactly these logs, in order, if the caller may make the cursor one of that topic. */
     @ServiceInternal
-    public Optional<LogSeries> wholeTopic(List<LogInfo> logs) {
+    public Optional<LogSeries> wholeTopic(CallContext call, String cursor, List<LogInfo> logs) {
         return logs.stream()
                 .findFirst()
                 .filter(first -> replica.topics().areStored() && Long.BYTES * (long) logs.size() <= entryBytes)
@@ -163,6 +164,9 @@ public final class CursorOperations {
                 .filter(topic -> topic.partitions() == logs.size()
                         && IntStream.range(0, logs.size())
                                 .allMatch(number -> logs.get(number).name().equals(topic.partition(number))))
+                .filter(topic -> topic.state().cursors().contains(cursor)
+                        || topic.state().queues().containsKey(cursor)
+                        || LogCatalog.coversLaterLogs(call, ServiceOperation.MOVE_CURSOR, topic))
                 .map(topic -> new LogSeries(topic.name(), topic.id(), topic.partitions()));
     }
 
@@ -241,7 +245,7 @@ public final class CursorOperations {
         ArgumentChecks.checkCursorName(cursor);
         shares.authorize(call, onGroup, cursor);
         Optional<LogSeries> topic =
-                wholeTopic(targets.stream().map(LogOffset::log).toList());
+                wholeTopic(call, cursor, targets.stream().map(LogOffset::log).toList());
         if (topic.isPresent()) {
             moveInTopic(
                     call,
@@ -340,6 +344,7 @@ public final class CursorOperations {
                 && replica.topics()
                         .of(log.name())
                         .filter(topic -> !topic.state().cursors().contains(cursor)
+                                && LogCatalog.coversLaterLogs(call, ServiceOperation.LEASE_CURSOR, topic)
                                 && IntStream.range(0, topic.partitions())
                                         .allMatch(number ->
                                                 call.may(ServiceOperation.LEASE_CURSOR, topic.partition(number))))

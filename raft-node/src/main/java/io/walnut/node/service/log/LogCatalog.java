@@ -171,12 +171,16 @@ public final class LogCatalog {
     /** For a change that later numbered logs would inherit. They may be those of other clients, so the caller needs its permission on all of them. */
     public static void authorizeLaterLogs(CallContext call, ServiceOperation operation, KnownTopic logs)
             throws ServiceException {
-        if (!logs.state().declared()
-                && !call.assumingPartitions(true).may(operation, logs.partition(LogSeries.MAX_LOGS - 1))) {
+        if (!coversLaterLogs(call, operation, logs)) {
             throw ServiceException.refused("the logs that are created later as '" + logs.name()
                     + "/NUMBER' would inherit this change, but the caller's permission does not cover them; name a single log, or ask for the permission on '"
                     + logs.name() + "'");
         }
+    }
+
+    public static boolean coversLaterLogs(CallContext call, ServiceOperation operation, KnownTopic logs) {
+        return logs.state().declared()
+                || call.assumingPartitions(true).may(operation, logs.partition(LogSeries.MAX_LOGS - 1));
     }
 
     /** Creates {@code count} numbered logs, and returns the first. Only that one gets the attributes. */
