@@ -447,11 +447,12 @@ class RaftGroupNodeTest {
             await(
                     "all commit indexes",
                     () -> cluster.node(leader).status().commitIndexes().size() >= 3);
+            // The two followers are a majority, so the leader's own sync may end after the commit.
+            await("its own sync", () -> cluster.node(leader).status().durableIndex() >= applied.index());
             RaftStatus status = cluster.node(leader).status();
             assertThat(status.role()).isEqualTo(RaftStatus.Role.LEADER);
             assertThat(status.matchIndexes()).hasSize(2).doesNotContainKey(leader);
             assertThat(status.commitIndexes()).hasSize(3);
-            assertThat(status.durableIndex()).isGreaterThanOrEqualTo(applied.index());
             assertThat(status.healthy()).isTrue();
         }
     }
