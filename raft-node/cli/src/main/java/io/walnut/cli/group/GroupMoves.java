@@ -14,6 +14,7 @@ import io.walnut.protocol.v1.GroupServiceGrpc;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -29,6 +30,8 @@ final class GroupMoves {
 
     // What the cluster has answered, by the name of the log.
     private final Map<String, Instant> created = new HashMap<>();
+    private final Map<String, List<String>> possibleCopies = new HashMap<>();
+    private final Map<String, Instant> lastWork = new HashMap<>();
     private final Map<String, Boolean> nothingFinished = new HashMap<>();
     private final Map<String, Boolean> isHidden = new HashMap<>();
     private final Map<String, Long> restoredEnds = new HashMap<>();
@@ -66,6 +69,35 @@ final class GroupMoves {
                         .filter(log -> !log.equals(letter.log()))
                         .anyMatch(log -> mayBeMovedCopy(log, letter, stored)
                                 && hasRecord(log, letter, stored).orElse(true));
+    }
+
+    /** Returns whether the group has worked in a restored copy of the letter's log since the letter. A copy that it has left alone does not count. */
+    boolean hasWorkedInCopy(DeadLetter letter, StoredRecord stored) {
+        return possibleCopies
+                .computeIfAbsent(
+                        letter.log(),
+                        _ -> positions().keySet().stream()
+                                .filter(log -> !log.equals(letter.log()) && !isOtherPartition(log, letter))
+                                .toList())
+                .stream()
+                .filter(log -> hasKnownMove(log, letter, stored) && isRestored(log, letter))
+                .filter(log -> rereads(log, letter, stored)
+                        .anyMatch(reread -> !reread.assumed() && !lastWork(log).isBefore(reread.time())))
+                .anyMatch(log -> hasRecord(log, letter, stored).orElse(true));
+    }
+
+    /** A queue can finish jobs without moving its cursor, and does not store when it has. */
+    private Instant lastWork(String log) {
+        return lastWork.computeIfAbsent(
+                log,
+                _ -> walnut.cursors(log).stream()
+                        .filter(cursor -> cursor.name().equals(group))
+                        .flatMap(cursor -> Stream.ofNullable(cursor.moved()))
+                        .filter(_ -> position(log)
+                                .filter(this::hasFinishedNothingAfter)
+                                .isPresent())
+                        .findAny()
+                        .orElse(Instant.MAX));
     }
 
     /** Returns whether the group has since been moved back in a log that is deleted or hidden from the operator, and that may be the letter's. */

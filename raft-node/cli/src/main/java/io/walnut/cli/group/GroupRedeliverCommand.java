@@ -98,6 +98,8 @@ final class GroupRedeliverCommand extends LetterCommand {
                     return;
                 }
                 requireEvenIfProcessed();
+            } else if (moves.hasWorkedInCopy(letter, stored)) {
+                requireEvenIfProcessed();
             }
             if (count == STEP_RECORDS) {
                 flush(stored.offset());

@@ -204,7 +204,7 @@ final class GroupReplayCommand extends LetterCommand {
                     requireEvenIfProcessed();
                 }
             }
-            if (moves.wasMovedBackElsewhere(letter, stored)) {
+            if (moves.wasMovedBackElsewhere(letter, stored) || moves.hasWorkedInCopy(letter, stored)) {
                 requireEvenIfProcessed();
             }
             if (!evenIfProcessed && moves.mayHaveHiddenMove(letter, stored, name)) {

@@ -306,6 +306,27 @@ class RedeliveryTest {
     }
 
     @Test
+    void aLetterNeedsADecisionOnceItsGroupHasWorkedInACopyOfItsLog(@TempDir Path backups) throws Exception {
+        create("twinned", LogSettings.KEEP_ALL, "poison");
+        failAll("twinned");
+        walnut.createLog("twinned.retries");
+        ports.cli("", "backup create " + backups);
+        ports.cli("", "backup restore-log " + backups + " twinned --as twinned.copy");
+        List<String> commands = List.of(
+                redeliver("twinned") + " --log twinned",
+                "group replay twinned twinned.dead --log twinned --to twinned.retries");
+        for (String command : commands) {
+            ports.cli("", command + " --dry-run");
+        }
+
+        ports.cli("", "group seek twinned 0 --log twinned.copy");
+        walnut.commitCursor("twinned.copy", "twinned", 1);
+        for (String command : commands) {
+            assertThat(ports.run("", command).err()).contains("may have processed that record");
+        }
+    }
+
+    @Test
     void restoredLettersNeedADecision(@TempDir Path backups) throws Exception {
         create("restored", LogSettings.KEEP_ALL, "poison");
         failAll("restored");
