@@ -633,14 +633,14 @@ class EffectPermissionsTest {
 
     @Test
     void aPauseOfNumberedLogsGivesNoneOfThemAQueue() throws Exception {
-        admin.java.createLog("tenant/0");
-        admin.java.createLog("tenant/1");
-        admin.command("queue create tenant/0 work");
-        admin.command("queue pause tenant work");
-        admin.java.createLog("tenant/2");
-        assertThat(admin.java.queue("tenant/0", "work").describe().paused()).isTrue();
-        assertThat(admin.java.details("tenant/1").cursors()).isEmpty();
-        assertThat(admin.java.details("tenant/2").cursors()).isEmpty();
+        admin.java.createLog("renter/0");
+        admin.java.createLog("renter/1");
+        admin.command("queue create renter/0 work");
+        admin.command("queue pause renter work");
+        admin.java.createLog("renter/2");
+        assertThat(admin.java.queue("renter/0", "work").describe().paused()).isTrue();
+        assertThat(admin.java.details("renter/1").cursors()).isEmpty();
+        assertThat(admin.java.details("renter/2").cursors()).isEmpty();
     }
 
     @Test
