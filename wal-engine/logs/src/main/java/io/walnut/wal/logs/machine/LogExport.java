@@ -80,6 +80,8 @@ public record LogExport(LogStateMachine state, boolean sameCluster) {
         }
         if (!sameCluster) {
             copy.setOrigin(source.origin().ofCopy(source.id, 0));
+        } else if (source.hasStoredOrigin()) { // a source with the log's own id is a log of another cluster
+            copy.setOrigin(source.origin().without(source.id));
         }
         copy.limitTo(targetVersion);
         return Image.encode(copy);

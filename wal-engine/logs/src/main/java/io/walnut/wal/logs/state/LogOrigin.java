@@ -39,6 +39,12 @@ public record LogOrigin(long endOffset, List<Source> sources) {
                         .toList());
     }
 
+    public LogOrigin without(long logId) {
+        return new LogOrigin(
+                endOffset,
+                sources.stream().filter(source -> source.logId != logId).toList());
+    }
+
     public List<Long> logIds() {
         return sources.stream().map(Source::logId).toList();
     }

@@ -107,6 +107,31 @@ class RestoreCommandsTest {
     }
 
     @Test
+    void aCopyOfAnImportedLogSharesItsRecordsEvenIfThatHasKeptItsId() throws Exception {
+        LogStateMachine other = beforeTheLastStep();
+        var state = new LogStateMachine();
+        apply(state, new Command.Upgrade(StateVersion.latest()));
+        restore(new LogExport(other, false), state, 1, "t");
+        restore(new LogExport(state), state, 3, "u");
+
+        Logs logs = state.logs();
+        assertThat(logs.sharedEnd(
+                        logs.ancestry(3).orElseThrow(), logs.ancestry(1).orElseThrow()))
+                .isEqualTo(4);
+    }
+
+    private static void restore(LogExport backup, LogStateMachine state, long firstId, String name) throws Exception {
+        apply(state, new Command.CreateSeries(9, "w", 2, Map.of(), ""));
+        apply(state, new Command.Import(9, List.of(batch(firstId), batch(firstId + 1)), List.of(6L, 6L)));
+        for (int number = 0; number < 2; number++) {
+            byte[] bytes = backup.stateOf(1 + number, Map.of(), letters -> letters);
+            apply(state, new Command.ImportState(firstId + number, 0, ByteBuffer.wrap(bytes)));
+        }
+        assertThat(apply(state, new Command.FinishRestore(new LogSeries("w", firstId, 2), name, false)))
+                .isInstanceOf(Result.Done.class);
+    }
+
+    @Test
     void aRestoredCursorCountsAsMovedBack() throws Exception {
         LogStateMachine state = beforeTheLastStep();
         finish(state, bytes -> bytes);
