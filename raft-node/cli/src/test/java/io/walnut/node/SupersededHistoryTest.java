@@ -178,6 +178,17 @@ class SupersededHistoryTest {
     }
 
     @Test
+    void aPartitionOfAnotherTopicDoesNotAvoidThatRefusal() {
+        walnut.partitioned("other").create(3, LogSettings.KEEP_ALL.withIndexKeys(true));
+        walnut.append("t/2", put("a"));
+        walnut.append("other/1", put("b"));
+        walnut.trim("other/1", 1);
+        deleteLastPartition();
+        var partition = walnut.listDeleted("t/2").getFirst();
+        assertThatThrownBy(() -> walnut.undelete(partition, "other/3")).hasMessageContaining("a gap in its history");
+    }
+
+    @Test
     void aPartitionDoesNotReturnBetweenThePreparationOfATrimAndTheTrim() throws Exception {
         walnut.append("t/2", put("a"));
         deleteLastPartition();

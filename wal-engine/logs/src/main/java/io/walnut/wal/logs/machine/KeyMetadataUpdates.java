@@ -1,6 +1,7 @@
 package io.walnut.wal.logs.machine;
 
 import io.walnut.wal.logs.KeyMetadata;
+import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.StateVersion;
@@ -79,11 +80,13 @@ record KeyMetadataUpdates(AppliedPosition applied, LogsById byId, TopicTable top
      * older records in that log, so they would count again.
      */
     boolean hasForgottenWithout(LogState deleted, boolean wasPartition, List<LogState> topic) {
-        long leftLsn = wasPartition ? deleted.keyMetadata().generation() : 0;
         LogState first = topic.getFirst();
+        long deletedLsn = deleted.keyMetadata().generation();
+        String nameInTopic = LogName.parent(first.name()) + "/" + LogName.partitionNumber(deleted.name());
+        long leftLsn = wasPartition && deleted.name().equals(nameInTopic) ? deletedLsn : 0;
         return tracks(first)
                 && deleted.startOffset() < deleted.endOffset()
-                && ((wasPartition && first.keyMetadata().generation() > leftLsn)
+                && ((wasPartition && first.keyMetadata().generation() > deletedLsn)
                         || topic.stream().anyMatch(log -> log.keyMetadata().forgottenLsn() > leftLsn));
     }
 
