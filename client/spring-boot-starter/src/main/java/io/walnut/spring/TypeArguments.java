@@ -21,6 +21,9 @@ final class TypeArguments {
     private final Map<TypeVariable<?>, Type> arguments = new HashMap<>();
     private final Set<TypeVariable<?>> unknown = new HashSet<>();
 
+    /** The variables whose arguments are only the bounds of other variables, such as those of a generic factory method. */
+    private final Set<TypeVariable<?>> onlyBounded = new HashSet<>();
+
     /** The variables that are being followed. A bound can contain its variable, as in {@code T extends Comparable<T>}. */
     private final Set<TypeVariable<?>> open = new HashSet<>();
 
@@ -44,7 +47,16 @@ final class TypeArguments {
     TypeArguments(Class<?> type, Type declared) {
         this(type);
         var given = new TypeArguments(declared);
-        given.arguments.keySet().forEach(variable -> match(variable, given.resolve(variable)));
+        for (TypeVariable<?> variable : given.arguments.keySet()) {
+            Set<TypeVariable<?>> before = Set.copyOf(arguments.keySet());
+            given.unknown.clear();
+            match(variable, given.resolve(variable));
+            if (!given.unknown.isEmpty()) {
+                arguments.keySet().stream()
+                        .filter(each -> !before.contains(each))
+                        .forEach(onlyBounded::add);
+            }
+        }
     }
 
     private void collect(Type type) {
@@ -80,7 +92,7 @@ final class TypeArguments {
     Type resolve(Type type) {
         if (type instanceof TypeVariable<?> variable) {
             Type argument = arguments.get(variable);
-            if (argument == null) {
+            if (argument == null || onlyBounded.contains(variable)) {
                 unknown.add(variable);
             }
             return argument == null ? bound(variable) : follow(variable, argument);

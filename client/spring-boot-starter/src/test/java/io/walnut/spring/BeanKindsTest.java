@@ -41,6 +41,7 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
 import org.springframework.aop.Advisor;
 import org.springframework.aop.framework.ProxyFactory;
@@ -189,22 +190,24 @@ class BeanKindsTest {
         assertThatThrownBy(() -> start(kind).close()).hasStackTraceContaining(reason);
     }
 
-    @Test
-    void aTypeThatAGenericFactoryLeavesOpenGetsAWarning() {
+    @ParameterizedTest
+    @ValueSource(classes = {FromGenericFactory.class, FromBoundedFactory.class})
+    void aTypeThatAGenericFactoryLeavesOpenGetsAWarning(Class<?> factory) {
         var logger = (Logger) LoggerFactory.getLogger(HandlerMethod.class);
         var warnings = new ListAppender<ILoggingEvent>();
         warnings.start();
-        append("open");
+        append(factory.getSimpleName());
         try {
             // Spring Boot resets the loggers before it calls the initializers.
-            application("open", FromGenericFactory.class, Starter.class)
+            application(factory.getSimpleName(), factory, Starter.class)
                     .initializers(context -> logger.addAppender(warnings))
                     .run()
                     .close();
         } finally {
             logger.detachAppender(warnings);
         }
-        assertThat(warnings.list).anyMatch(event -> event.getFormattedMessage().contains("the bean leaves [E] open"));
+        assertThat(warnings.list)
+                .anyMatch(event -> event.getFormattedMessage().matches(".*the bean leaves \\[[ET]] open.*"));
     }
 
     @Test
@@ -409,6 +412,13 @@ class BeanKindsTest {
                 @Override
                 public void take(Envelope<E> envelope) {}
             };
+        }
+    }
+
+    static class FromBoundedFactory {
+        @Bean
+        <E extends Number> Lambda.Annotated<E> function() {
+            return envelope -> {};
         }
     }
 
