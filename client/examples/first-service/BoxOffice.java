@@ -4,15 +4,18 @@ import io.walnut.client.*;
 import io.walnut.client.Record; // java.lang has one, too
 
 /** Holds a seat until it is paid or its time is up. See docs/start/first-service.md. */
-void main() {
-    try (Walnut walnut = Walnut.connect(System.getenv().getOrDefault("WALNUT_ENDPOINTS", "127.0.0.1:7420"))) {
+void main() throws InterruptedException {
+    String nodes = System.getenv().getOrDefault("WALNUT_ENDPOINTS", "127.0.0.1:7420,127.0.0.1:7430,127.0.0.1:7440");
+    try (Walnut walnut = Walnut.connect(nodes)) {
         walnut.createLogIfAbsent("requests");
         walnut.createLogIfAbsent("replies");
         walnut.createLogIfAbsent("seats", LogSettings.KEEP_ALL.withIndexKeys(true));
         JobQueue requests = walnut.queue("requests", "box-office");
         requests.create();
         try (QueueConsumer _ = requests.consumer(job -> handle(walnut, job)).start()) {
-            IO.readln("Running. Press Enter to stop.\n");
+            if (IO.readln("Running. Press Enter to stop.\n") == null) {
+                Thread.currentThread().join(); // without input, run until killed
+            }
         }
     }
 }

@@ -71,6 +71,7 @@ class FirstServiceTest {
     private static void startProgram(String name) throws Exception {
         String line = line("java --enable-native-access=ALL-UNNAMED client/examples/first-service/" + name);
         Process program = archive.command(shell("exec " + line)).start();
+        program.getOutputStream().close(); // as for a program in the background
         PROCESSES.addFirst(program);
         List<String> before = new ArrayList<>();
         assertThat(program.inputReader().lines().peek(before::add).anyMatch(said -> said.startsWith("Running.")))
