@@ -30,12 +30,13 @@ final class FailureReports {
     }
 
     /** @param records how many records from the offset on the handler got; 0 if the failure did not concern any */
-    void add(String log, long offset, int records, String type, String error) {
+    void add(CursorLease lease, long offset, int records, String type, String error) {
         waiting.put(
-                log,
+                lease.log(),
                 ReportFailureRequest.newBuilder()
-                        .setLog(log)
+                        .setLog(lease.log())
                         .setCursor(group)
+                        .setLeaseEpoch(lease.epoch())
                         .setOffset(offset)
                         .setRecords(records)
                         .setErrorType(type)

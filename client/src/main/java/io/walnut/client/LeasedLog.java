@@ -88,7 +88,7 @@ final class LeasedLog {
         if (isWorking()) {
             BatchProcessor.Call call = processor.call();
             reports.add(
-                    name(),
+                    lease,
                     call != null ? call.offset() : redelivering >= 0 ? redelivering : nextOffset(),
                     call == null ? 0 : call.records(),
                     failure.getClass().getSimpleName(),
@@ -255,7 +255,7 @@ final class LeasedLog {
         Duration running = call == null ? Duration.ZERO : Duration.ofNanos(System.nanoTime() - call.beganNanos());
         if (call != null && processor.isCalling() && running.compareTo(time) > 0) {
             reports.add(
-                    name(),
+                    lease,
                     call.offset(),
                     call.records(),
                     "SlowHandler",
@@ -264,7 +264,7 @@ final class LeasedLog {
         Duration listening = processor.listening();
         if (listening.compareTo(time) > 0) {
             reports.add(
-                    name(),
+                    lease,
                     nextOffset(),
                     0,
                     "SlowHandler",

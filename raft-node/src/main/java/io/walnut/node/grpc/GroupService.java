@@ -170,6 +170,7 @@ final class GroupService implements GroupServiceGrpc.AsyncService, BindableServi
                     CallContexts.current(),
                     request.getLog(),
                     request.getCursor(),
+                    request.getLeaseEpoch(),
                     request.getOffset(),
                     Math.max(0, request.getRecords()),
                     request.getErrorType(),

@@ -49,7 +49,7 @@ public final class WorkerFailures {
     private record Key(long logId, String cursor) {}
 
     /** @param type the class of the error, which quotes no record */
-    private record Report(long cursorOffset, long movedMs, String type, Failure failure) {
+    private record Report(long leaseEpoch, long cursorOffset, long movedMs, String type, Failure failure) {
         /** A failure is over once the cursor has moved, and holds up nothing at the end of the log. */
         boolean holdsAt(LogInfo log, @Nullable CursorState cursor) {
             return cursor != null
@@ -67,8 +67,16 @@ public final class WorkerFailures {
         this.calls = calls;
     }
 
-    /** Ignores a report that the cursor has already overtaken. */
-    public void report(CallContext call, String log, String cursor, long offset, int records, String type, String error)
+    /** Ignores a report that the cursor has already overtaken, or from a lease whose successor works on the log or has failed there. */
+    public void report(
+            CallContext call,
+            String log,
+            String cursor,
+            long leaseEpoch,
+            long offset,
+            int records,
+            String type,
+            String error)
             throws ServiceException {
         boolean _ = calls.run(call, ServiceOperation.LEASE_CURSOR, log, () -> {
             shares.authorize(call, ServiceOperation.LEASE_CURSOR, cursor);
@@ -80,13 +88,23 @@ public final class WorkerFailures {
             }
             long nowMs = leader.nowMs();
             String text = Ascii.truncate(error, MAX_ERROR_LENGTH, "...");
+            long epoch = leaseEpoch <= 0 ? state.leaseEpoch() : Math.min(leaseEpoch, state.leaseEpoch());
+            if (epoch < state.leaseEpoch() && state.isLeased(nowMs)) {
+                return false;
+            }
+            // A worker whose listener hangs does not learn of new redeliveries.
+            long heldUp = records == 0 && offset == found.endOffset() ? state.firstUnfinished() : offset;
             reports.asMap().compute(new Key(found.id(), cursor), (_, before) -> {
-                long firstMs = before != null && before.holdsAt(found, state) ? before.failure.firstMs : nowMs;
+                Report valid = before != null && before.holdsAt(found, state) ? before : null;
+                if (valid != null && valid.leaseEpoch > epoch) {
+                    return valid;
+                }
                 return new Report(
+                        epoch,
                         state.offset(),
                         state.movedMs(),
                         Ascii.truncate(type, MAX_TYPE_LENGTH, "..."),
-                        new Failure(log, offset, records, text, firstMs, nowMs));
+                        new Failure(log, heldUp, records, text, valid == null ? nowMs : valid.failure.firstMs, nowMs));
             });
             return true;
         });
