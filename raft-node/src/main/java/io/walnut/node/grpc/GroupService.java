@@ -8,6 +8,7 @@ import io.walnut.node.service.NodeService;
 import io.walnut.node.service.append.LetterLogs;
 import io.walnut.node.service.coordinator.ConsumerGroup;
 import io.walnut.node.service.cursor.RedeliveryOperations;
+import io.walnut.node.service.cursor.UnseenMoves;
 import io.walnut.node.service.cursor.WorkerFailures;
 import io.walnut.node.service.queue.QueueOperations;
 import io.walnut.node.service.queue.RecordCopies;
@@ -70,10 +71,10 @@ final class GroupService implements GroupServiceGrpc.AsyncService, BindableServi
     @Override
     public void describeGroup(DescribeGroupRequest request, StreamObserver<DescribeGroupResponse> client) {
         errors.answer(client, () -> {
-            if (!request.getHiddenRereadsFor().isEmpty()) {
+            if (!request.getUnseenMovesFor().isEmpty()) {
                 return DescribeGroupResponse.newBuilder()
-                        .setHiddenRereadMs(groups.lastHiddenRereadMs(
-                                CallContexts.current(), request.getName(), request.getHiddenRereadsFor()))
+                        .setUnseenMoves(unseenMoves(groups.unseenMoves(
+                                CallContexts.current(), request.getName(), request.getUnseenMovesFor())))
                         .build();
             }
             ConsumerGroup group = groups.describe(CallContexts.current(), request.getName());
@@ -177,6 +178,21 @@ final class GroupService implements GroupServiceGrpc.AsyncService, BindableServi
                     request.getError());
             return ReportFailureResponse.getDefaultInstance();
         });
+    }
+
+    private static DescribeGroupResponse.UnseenMoves.Builder unseenMoves(UnseenMoves moves) {
+        var message = DescribeGroupResponse.UnseenMoves.newBuilder()
+                .setAnyNameMs(moves.anyNameMs())
+                .putAllDeletedMs(moves.deletedMs())
+                .putAllReturnedEnds(moves.returnedEnds());
+        moves.workInCopies()
+                .forEach(work -> message.addWorkInCopiesBuilder()
+                        .setLog(work.log())
+                        .setEndOffset(work.endOffset())
+                        .getRereadBuilder()
+                        .setOffset(work.reread().offset())
+                        .setTimeMs(work.reread().timeMs()));
+        return message;
     }
 
     private static DescribeGroupResponse.Position.Builder position(ConsumerGroup.Position position) {

@@ -12,6 +12,7 @@ import io.walnut.node.service.coordinator.ConsumerGroup;
 import io.walnut.node.service.coordinator.KafkaGroups;
 import io.walnut.node.service.coordinator.ShareQueues;
 import io.walnut.node.service.cursor.CursorOperations;
+import io.walnut.node.service.cursor.UnseenMoves;
 import io.walnut.node.service.log.LogCatalog;
 import io.walnut.node.service.log.LogLookup;
 import io.walnut.node.service.log.LogOffset;
@@ -25,7 +26,6 @@ import io.walnut.text.Printable;
 import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
-import io.walnut.wal.logs.Reread;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.command.QueueRequest;
@@ -133,28 +133,11 @@ public final class GroupOperations {
         return require(call, name);
     }
 
-    /** Returns when a group was last moved back in a log that is deleted or that the caller may not see, or 0. Whoever replays its letters must know that. Logs that cannot be the origin of any of the letters do not count. */
-    public long lastHiddenRereadMs(CallContext call, String group, String letters) throws ServiceException {
+    /** Returns what a caller must know, beyond the description of a group, before it uses the group's letters in a log. */
+    public UnseenMoves unseenMoves(CallContext call, String group, String letters) throws ServiceException {
         call.authorize(ServiceOperation.MOVE_CURSOR, letters);
         admit(call);
-        Backlogs backlogs = replica.backlogs();
-        Stream<LogInfo> hidden = backlogs.logsWithCursors()
-                .boxed()
-                .flatMap(logId -> backlogs.log(logId).stream())
-                .filter(log -> !call.may(ServiceOperation.DESCRIBE, log.name()));
-        Stream<LogInfo> deleted = replica.deletedLogs()
-                .recoverableUpTo(Long.MAX_VALUE)
-                .flatMap(deletion -> replica.deletedLogs().describeLogs(deletion.id()).stream());
-        long lastLetterMs = replica.find(letters).map(LogInfo::lastAppendMs).orElse(Long.MAX_VALUE);
-        return Stream.concat(hidden, deleted)
-                .filter(log -> log.endOffset() > 0
-                        && (log.createdMs() <= lastLetterMs
-                                || replica.logs().restored(log.id()).endOffset() > 0))
-                .flatMap(log -> backlogs.rereads(log.id(), group).stream())
-                .filter(reread -> !reread.assumed())
-                .mapToLong(Reread::timeMs)
-                .max()
-                .orElse(0);
+        return UnseenMoves.find(replica, group, letters, log -> call.may(ServiceOperation.DESCRIBE, log));
     }
 
     private void admit(CallContext call) throws ServiceException {

@@ -10,6 +10,7 @@ import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.protocol.v1.DescribeGroupRequest;
+import io.walnut.protocol.v1.DescribeGroupResponse.UnseenMoves;
 import io.walnut.protocol.v1.GroupServiceGrpc;
 import java.time.Instant;
 import java.util.Arrays;
@@ -17,6 +18,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -26,22 +28,29 @@ final class GroupMoves {
 
     private final Walnut walnut;
     private final String group;
+    private final String letterLog;
     private final boolean areStored;
 
     // What the cluster has answered, by the name of the log.
     private final Map<String, Instant> created = new HashMap<>();
-    private final Map<String, List<String>> possibleCopies = new HashMap<>();
-    private final Map<String, Instant> lastWork = new HashMap<>();
     private final Map<String, Boolean> nothingFinished = new HashMap<>();
     private final Map<String, Boolean> isHidden = new HashMap<>();
     private final Map<String, Long> restoredEnds = new HashMap<>();
-    private final Map<String, Long> hiddenMoveMs = new HashMap<>();
     private @Nullable Map<String, ConsumerGroups.Position> positions;
+    private @Nullable UnseenMoves unseen;
+    private @Nullable Map<String, List<UnseenMoves.WorkInCopy>> workInCopies;
 
-    GroupMoves(Walnut walnut, String group) {
+    /** @param letterLog the log that has the letters */
+    GroupMoves(Walnut walnut, String group, String letterLog) {
+        this.letterLog = letterLog;
         this.walnut = walnut;
         this.group = group;
-        this.areStored = walnut.hasStateVersion(STORED_MOVES_STATE_VERSION);
+        this.areStored = areStoredBy(walnut);
+    }
+
+    /** Returns whether a cluster stores moves at all, which it does once the upgrade to 0.6.0 is finalized. */
+    static boolean areStoredBy(Walnut walnut) {
+        return walnut.hasStateVersion(STORED_MOVES_STATE_VERSION);
     }
 
     /** Returns whether the group may have processed the record since its letter, because it has been moved back over it. */
@@ -68,43 +77,35 @@ final class GroupMoves {
                 && positions().keySet().stream()
                         .filter(log -> !log.equals(letter.log()))
                         .anyMatch(log -> mayBeMovedCopy(log, letter, stored)
-                                && hasRecord(log, letter, stored).orElse(true));
+                                && hasRecord(log, letter, stored)
+                                        .orElseGet(() -> mayHaveHadOtherName(log, letter, stored)));
     }
 
-    /** Returns whether the group has worked in a restored copy of the letter's log since the letter. A copy that it has left alone does not count. */
+    /** Returns whether the group has worked in a restored copy of the letter's log, or in its original. A log that it has left alone does not count. */
     boolean hasWorkedInCopy(DeadLetter letter, StoredRecord stored) {
-        return possibleCopies
-                .computeIfAbsent(
-                        letter.log(),
-                        _ -> positions().keySet().stream()
-                                .filter(log -> !log.equals(letter.log()) && !isOtherPartition(log, letter))
-                                .toList())
-                .stream()
-                .filter(log -> hasKnownMove(log, letter, stored) && isRestored(log, letter))
-                .filter(log -> rereads(log, letter, stored)
-                        .anyMatch(reread -> !reread.assumed() && !lastWork(log).isBefore(reread.time())))
-                .anyMatch(log -> hasRecord(log, letter, stored).orElse(true));
-    }
-
-    /** A queue can finish jobs without moving its cursor, and does not store when it has. */
-    private Instant lastWork(String log) {
-        return lastWork.computeIfAbsent(
-                log,
-                _ -> walnut.cursors(log).stream()
-                        .filter(cursor -> cursor.name().equals(group))
-                        .flatMap(cursor -> Stream.ofNullable(cursor.moved()))
-                        .filter(_ -> position(log)
-                                .filter(this::hasFinishedNothingAfter)
-                                .isPresent())
-                        .findAny()
-                        .orElse(Instant.MAX));
+        if (workInCopies == null) {
+            workInCopies = unseen().getWorkInCopiesList().stream()
+                    .collect(Collectors.groupingBy(UnseenMoves.WorkInCopy::getLog));
+        }
+        return workInCopies.getOrDefault(letter.log(), List.of()).stream()
+                .anyMatch(work -> letter.offset() >= work.getReread().getOffset()
+                        && letter.offset() < work.getEndOffset()
+                        && stored.timestamp().toEpochMilli() <= work.getReread().getTimeMs()
+                        && readsLogOf(letter, stored));
     }
 
     /** Returns whether the group has since been moved back in a log that is deleted or hidden from the operator, and that may be the letter's. */
-    boolean mayHaveHiddenMove(DeadLetter letter, StoredRecord stored, String letterLog) {
-        return areStored
-                && !readsLogOf(letter, stored)
-                && stored.timestamp().toEpochMilli() <= hiddenMoveMs.computeIfAbsent(letterLog, this::askForHiddenMove);
+    boolean mayHaveHiddenMove(DeadLetter letter, StoredRecord stored) {
+        return !readsLogOf(letter, stored)
+                && stored.timestamp().toEpochMilli()
+                        <= Math.max(unseen().getAnyNameMs(), unseen().getDeletedMsOrDefault(letter.log(), 0));
+    }
+
+    /** Returns whether a log of the group may have had the letter's offset under another name. That is not stored before the upgrade. */
+    private boolean mayHaveHadOtherName(String log, DeadLetter letter, StoredRecord stored) {
+        return !areStored
+                || letter.offset() < unseen().getReturnedEndsOrDefault(log, 0)
+                || rereads(log, letter, stored).anyMatch(ConsumerGroups.Reread::assumed);
     }
 
     /** Returns whether the moves of the group may have gone with the letter's log, or with the group's position in it. */
@@ -123,18 +124,28 @@ final class GroupMoves {
         }
     }
 
-    private long askForHiddenMove(String letterLog) {
-        return walnut.admin()
-                .call(
-                        GroupServiceGrpc.getDescribeGroupMethod(),
-                        DescribeGroupRequest.newBuilder()
-                                .setName(group)
-                                .setHiddenRereadsFor(letterLog)
-                                .build())
-                .getHiddenRereadMs();
+    private UnseenMoves unseen() {
+        if (unseen == null) {
+            unseen = areStored ? askForUnseenMoves() : UnseenMoves.getDefaultInstance();
+        }
+        return unseen;
     }
 
-    /** Returns whether the cluster stores moves at all, which it does once the upgrade to 0.6.0 is finalized. */
+    private UnseenMoves askForUnseenMoves() {
+        try {
+            return walnut.admin()
+                    .call(
+                            GroupServiceGrpc.getDescribeGroupMethod(),
+                            DescribeGroupRequest.newBuilder()
+                                    .setName(group)
+                                    .setUnseenMovesFor(letterLog)
+                                    .build())
+                    .getUnseenMoves();
+        } catch (WalnutException.PermissionDenied e) {
+            return UnseenMoves.getDefaultInstance(); // without that right, only a dry run can succeed
+        }
+    }
+
     boolean areStored() {
         return areStored;
     }
@@ -145,13 +156,21 @@ final class GroupMoves {
 
     /** Returns whether a log has the letter's record, or may have had it, because it is the letter's log under another name or a copy. */
     boolean mayHaveHeld(String log, DeadLetter letter, StoredRecord stored, Record record) {
-        boolean mayBeRenamed = isReadByGroup(log) && !readsLogOf(letter, stored);
+        boolean mayBeRenamed =
+                isReadByGroup(log) && !readsLogOf(letter, stored) && mayHaveHadOtherName(log, letter, stored);
         if (!mayBeLogOf(log, letter, stored)
                 || (isOtherPartition(log, letter) && !mayBeRenamed && !isRestored(log, letter))) {
             return false;
         }
         return hasRecord(log, letter.offset(), record)
-                .orElseGet(() -> mayBeRenamed || (isReadByGroup(log) && isRestored(log, letter)));
+                .orElseGet(() -> mayBeRenamed || (isReadByGroup(log) && isRestoredFromLogOf(log, letter, stored)));
+    }
+
+    /** A copy keeps the time of creation. */
+    private boolean isRestoredFromLogOf(String log, DeadLetter letter, StoredRecord stored) {
+        return isRestored(log, letter)
+                && readsLogOf(letter, stored)
+                && createdAt(log).equals(createdAt(letter.log()));
     }
 
     private boolean mayBeMovedCopy(String log, DeadLetter letter, StoredRecord stored) {

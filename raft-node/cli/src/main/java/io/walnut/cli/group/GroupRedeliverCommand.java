@@ -47,13 +47,12 @@ final class GroupRedeliverCommand extends LetterCommand {
         }
         passesOtherGroups = found.deadLetterLogs().contains(letters);
         var origins = new LetterOrigins(walnut, group, letters, named);
-        var moves = new GroupMoves(walnut, group);
-        if (dryRun && !moves.areStored()) {
+        if (dryRun && !GroupMoves.areStoredBy(walnut)) {
             throw new BadInputException(
                     "the upgrade to 0.6.0 is not finalized, so the cluster would refuse a redelivery; see 'walnut upgrade finalize'");
         }
         run(letterLogs(walnut).stream()
-                .map(log -> new Redelivery(walnut, origins, moves, log))
+                .map(log -> new Redelivery(walnut, origins, log))
                 .toList());
         if (needsWorkers && !dryRun && found.aliveMembers() == 0) {
             warn("no worker of this group is running; they get the records when they start");
@@ -71,10 +70,10 @@ final class GroupRedeliverCommand extends LetterCommand {
         private final Map<LogInfo, List<Long>> offsets = new HashMap<>();
         private int count;
 
-        Redelivery(Walnut walnut, LetterOrigins origins, GroupMoves moves, LogDetails log) {
+        Redelivery(Walnut walnut, LetterOrigins origins, LogDetails log) {
             super(walnut, log);
             this.origins = origins;
-            this.moves = moves;
+            this.moves = new GroupMoves(walnut, group, name);
         }
 
         @Override

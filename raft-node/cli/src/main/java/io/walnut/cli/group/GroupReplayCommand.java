@@ -82,9 +82,8 @@ final class GroupReplayCommand extends LetterCommand {
             throw new BadInputException("--to names the dead-letter log itself; expected another log");
         }
         var origins = new LetterOrigins(walnut, group, letters, named);
-        var moves = new GroupMoves(walnut, group);
         run(logs.stream()
-                .map(log -> new LogReplay(walnut, origins, moves, log, target))
+                .map(log -> new LogReplay(walnut, origins, log, target))
                 .toList());
         if (doubtful > 0) {
             warn(
@@ -131,15 +130,10 @@ final class GroupReplayCommand extends LetterCommand {
         private final List<Original> pending = new ArrayList<>();
         private long pendingBytes;
 
-        LogReplay(
-                Walnut walnut,
-                LetterOrigins origins,
-                GroupMoves moves,
-                LogDetails log,
-                @Nullable PartitionedLog target) {
+        LogReplay(Walnut walnut, LetterOrigins origins, LogDetails log, @Nullable PartitionedLog target) {
             super(walnut, log);
             this.origins = origins;
-            this.moves = moves;
+            this.moves = new GroupMoves(walnut, group, name);
             this.target = target;
             this.compactedTarget = target != null
                     && walnut.details(target.logs().getFirst()).settings().compactByKey();
@@ -182,7 +176,7 @@ final class GroupReplayCommand extends LetterCommand {
                     requirePassed(letter.log(), letter);
                 }
                 requireEvenIfProcessed();
-            } else if (moves.isFromCurrentLog(letter, stored)) {
+            } else {
                 checkUnknownMoves();
             }
         }
@@ -207,7 +201,7 @@ final class GroupReplayCommand extends LetterCommand {
             if (moves.wasMovedBackElsewhere(letter, stored) || moves.hasWorkedInCopy(letter, stored)) {
                 requireEvenIfProcessed();
             }
-            if (!evenIfProcessed && moves.mayHaveHiddenMove(letter, stored, name)) {
+            if (!evenIfProcessed && moves.mayHaveHiddenMove(letter, stored)) {
                 throw new BadLetterException(
                         "the group may have processed that record since, in a log that you may not see or that is deleted",
                         "undelete that log, or run the command with the right 'read' on log '" + letter.log()

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.common.util.concurrent.Uninterruptibles;
 import io.walnut.client.ConsumerGroups;
+import io.walnut.client.CursorLease;
 import io.walnut.client.CursorMove;
 import io.walnut.client.DeadLetter;
 import io.walnut.client.Header;
@@ -21,6 +22,8 @@ import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.client.Worker;
+import io.walnut.protocol.v1.GroupServiceGrpc;
+import io.walnut.protocol.v1.ReportFailureRequest;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -321,9 +324,131 @@ class RedeliveryTest {
 
         ports.cli("", "group seek twinned 0 --log twinned.copy");
         walnut.commitCursor("twinned.copy", "twinned", 1);
-        for (String command : commands) {
-            assertThat(ports.run("", command).err()).contains("may have processed that record");
+        for (String then : List.of("log ls", "log rm twinned.copy", "log undelete twinned.copy")) {
+            ports.cli("", then);
+            for (String command : commands) {
+                assertThat(ports.run("", command).err()).as(then).contains("may have processed that record");
+            }
         }
+    }
+
+    @Test
+    void aLetterOfACopyNeedsADecisionOnceItsGroupHasWorkedInTheOriginal(@TempDir Path backups) throws Exception {
+        create("model", LogSettings.KEEP_ALL, "poison");
+        ports.cli("", "backup create " + backups);
+        ports.cli("", "backup restore-log " + backups + " model --as replica");
+        failAll("replica");
+        String command = redeliver("replica") + " --log replica";
+        ports.cli("", command + " --dry-run");
+
+        ports.cli("", "group seek replica end --log model");
+        assertThat(ports.run("", command).err()).contains("may have processed that record");
+    }
+
+    @Test
+    void neitherAnUnrelatedRestoredLogNorAnUntouchedCopyStopsARedelivery(@TempDir Path backups) throws Exception {
+        create("stranger", LogSettings.KEEP_ALL, "other");
+        walnut.trim("stranger", 1);
+        create("kin", LogSettings.KEEP_ALL, "poison");
+        walnut.queue("kin", "kin").create(QueueSettings.DEFAULTS.withDeadLetterLog("kin.dead"));
+        ports.cli("", "backup create " + backups);
+        JobQueue queue = walnut.queue("kin", "kin");
+        queue.reject(List.of(queue.take(1, Duration.ZERO).getFirst().receipt()), "a bug");
+        await(() -> walnut.describe("kin.dead").endOffset() == 1);
+
+        ports.cli("", "backup restore-log " + backups + " kin --as kin.copy");
+        ports.cli("", "backup restore-log " + backups + " stranger --as stranger.copy");
+        walnut.commitCursor("stranger.copy", "kin", 1);
+        walnut.delete("kin.copy");
+        ports.cli("", "log undelete kin.copy");
+        ports.cli("", redeliver("kin") + " --log kin");
+        assertThat(queue.describe().depth()).isOne();
+    }
+
+    @Test
+    void anotherLogOfTheGroupIsNotTakenForTheDeletedLogOfALetter() throws Exception {
+        create("sibling.deleted", LogSettings.KEEP_ALL, "other");
+        create("sibling.history", LogSettings.KEEP_ALL.withIndexKeys(true), "other");
+        walnut.trim("sibling.history", 1);
+        create("sibling", LogSettings.KEEP_ALL, "poison");
+        failAll("sibling");
+        walnut.commitCursor("sibling.deleted", "sibling", 1);
+        walnut.commitCursor("sibling.history", "sibling", 1);
+        walnut.delete("sibling.deleted");
+        walnut.delete("sibling");
+
+        ports.cli("", "group replay sibling sibling.dead --to sibling.history");
+        assertThat(walnut.describe("sibling.history").endOffset()).isEqualTo(2);
+    }
+
+    @Test
+    void aReplayKnowsOfASeekInALogThatWasRenamedAndDeleted() throws Exception {
+        create("alias", LogSettings.KEEP_ALL, "poison");
+        failAll("alias");
+        walnut.delete("alias");
+        ports.cli("", "log undelete alias --as alias.new");
+        walnut.delete("alias.new");
+        walnut.createLog("alias.retries");
+        assertThat(ports.run("", "group replay alias alias.dead --to alias.retries")
+                        .err())
+                .contains("may have processed that record");
+    }
+
+    @Test
+    void aNewLogOfTheNameDoesNotSilenceTheWarningOfAReplay() throws Exception {
+        create("reborn", LogSettings.KEEP_ALL, "poison");
+        failAll("reborn");
+        walnut.delete("reborn");
+        walnut.purge(walnut.listDeleted("reborn").getFirst());
+        Instant written = records("reborn.dead").getFirst().timestamp();
+        await(() -> Instant.now().isAfter(written.plusMillis(1)));
+        walnut.createLog("reborn");
+        walnut.commitCursor("reborn", "reborn", 0);
+        assertThat(ports.run("", "group replay reborn reborn.dead").err())
+                .contains("could not be checked for a later seek: 1");
+    }
+
+    @Test
+    void aWorkerThatHasLostItsLogDoesNotHideTheFailureOfItsSuccessor() {
+        create("succession", LogSettings.KEEP_ALL, "poison");
+        CursorLease lost = walnut.leaseCursor("succession", "succession", "first", Duration.ofMinutes(1));
+        walnut.release(lost);
+        CursorLease current = walnut.leaseCursor("succession", "succession", "second", Duration.ofMinutes(1));
+        report(lost, 0, 0, "the listener hangs");
+        assertThat(walnut.groups().describe("succession").failures()).isEmpty();
+
+        report(current, 0, 1, "a bug");
+        walnut.release(current);
+        report(lost, 0, 0, "the listener hangs");
+        assertThat(walnut.groups().describe("succession").failures())
+                .extracting(ConsumerGroups.Failure::error)
+                .containsExactly("a bug");
+    }
+
+    @Test
+    void aListenerIsShownAtARedeliveryThatItsWorkerDoesNotKnow() {
+        create("unaware", LogSettings.KEEP_ALL, "poison");
+        failAll("unaware");
+        CursorLease lease = walnut.leaseCursor("unaware", "unaware", "worker", Duration.ofMinutes(1));
+        ports.cli("", redeliver("unaware"));
+        report(lease, 1, 0, "the listener hangs");
+        assertThat(walnut.groups().describe("unaware").failures())
+                .extracting(ConsumerGroups.Failure::offset)
+                .containsExactly(0L);
+    }
+
+    private void report(CursorLease lease, long offset, int records, String error) {
+        walnut.admin()
+                .call(
+                        GroupServiceGrpc.getReportFailureMethod(),
+                        ReportFailureRequest.newBuilder()
+                                .setLog(lease.log())
+                                .setCursor(lease.cursor())
+                                .setLeaseEpoch(lease.epoch())
+                                .setOffset(offset)
+                                .setRecords(records)
+                                .setError(error)
+                                .build());
     }
 
     @Test

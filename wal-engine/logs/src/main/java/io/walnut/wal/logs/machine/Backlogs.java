@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.Supplier;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 
 /** Finds out how far cursors are behind the ends of their logs. Reads index files, but no records. Thread-safe. */
 public final class Backlogs {
@@ -90,6 +91,27 @@ public final class Backlogs {
         }
         return log.withCursors(cursors -> cursors.rereads().getOrDefault(cursor, List.of())).stream()
                 .map(stored -> new Reread(stored.offset(), clock.rewinds().visible(stored.timeMs()), stored.assumed()))
+                .toList();
+    }
+
+    /**
+     * Returns those known {@link #rereads} with which a cursor may have done any work. The time of each is no later than that work. A queue
+     * does not store when it has finished a job beyond its cursor, so such a job counts for all of them.
+     */
+    public List<Reread> rereadsWithWork(long logId, String cursor) {
+        LogState log = byId.stored(logId);
+        CursorState state = log == null ? null : CursorCommands.find(log, cursor);
+        if (log == null || state == null) {
+            return List.of();
+        }
+        Stream<Reread> known = rereads(logId, cursor).stream().filter(reread -> !reread.assumed());
+        if (log.withCursors(cursors -> cursors.hasFinishedBeyond(cursor))) {
+            return known.toList();
+        }
+        if (log.origin().endOffset() > 0) { // the last move may be one from the backup
+            return known.filter(reread -> reread.timeMs() <= state.movedMs()).toList();
+        }
+        return known.map(reread -> new Reread(reread.offset(), Math.min(reread.timeMs(), state.movedMs())))
                 .toList();
     }
 

@@ -49,6 +49,23 @@ record CursorCommands(AppliedPosition applied, StateClock clock, LogsById byId) 
         log.cursors().keySet().forEach(cursor -> reread(log, cursor, 0));
     }
 
+    /** Like {@link #rereadAll}. In a restored log, a cursor that has moved since its last reread still counts as moved afterwards. */
+    void undeleted(LogState log) {
+        if (log.origin().endOffset() > 0) {
+            long nowMs = clock.rewinds().visible(clock.lastTimestampMs());
+            log.cursors()
+                    .forEach((cursor, state) -> log.withCursors(cursors -> {
+                        if (cursors.rereads().getOrDefault(cursor, List.of()).stream()
+                                .anyMatch(reread -> !reread.assumed()
+                                        && clock.rewinds().visible(reread.timeMs()) <= state.movedMs())) {
+                            cursors.touch(cursor, Math.max(nowMs, state.movedMs()));
+                        }
+                        return null;
+                    }));
+        }
+        rereadAll(log);
+    }
+
     /** Notes that a cursor or queue may have read the records from an offset on again. */
     void reread(LogState log, String cursor, long offset) {
         add(log, cursor, new Reread(offset, clock.lastTimestampMs()));

@@ -151,6 +151,15 @@ public final class Logs implements LogSeries.Logs {
         return log != null && !log.originalName().isEmpty();
     }
 
+    /**
+     * Returns the end that a log had when it was last undeleted or restored, or 0. Only the records below it can have been under another
+     * name. The log may be a deleted one. Undeletes before version 6 of the state are not known.
+     */
+    public long returnedEnd(long logId) {
+        LogState log = catalog.byId.stored(logId);
+        return log == null ? 0 : Math.max(log.returnOffset(), log.origin().endOffset());
+    }
+
     /** Describes the records that a log has got from a backup. */
     public RestoredRecords restored(long logId) {
         LogState copy = catalog.byId.get(logId);
