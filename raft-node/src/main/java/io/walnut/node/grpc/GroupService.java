@@ -182,16 +182,17 @@ final class GroupService implements GroupServiceGrpc.AsyncService, BindableServi
 
     private static DescribeGroupResponse.UnseenMoves.Builder unseenMoves(UnseenMoves moves) {
         var message = DescribeGroupResponse.UnseenMoves.newBuilder()
-                .setAnyNameMs(moves.anyNameMs())
-                .putAllDeletedMs(moves.deletedMs())
-                .putAllReturnedEnds(moves.returnedEnds());
-        moves.workInCopies()
-                .forEach(work -> message.addWorkInCopiesBuilder()
-                        .setLog(work.log())
-                        .setEndOffset(work.endOffset())
-                        .getRereadBuilder()
-                        .setOffset(work.reread().offset())
-                        .setTimeMs(work.reread().timeMs()));
+                .setHiddenMs(moves.hiddenMs())
+                .putAllReturnedEnds(moves.returnedEnds())
+                .putAllSharedEnds(moves.sharedEnds());
+        moves.deleted()
+                .forEach(log -> message.addDeletedBuilder()
+                        .setName(log.name())
+                        .setCreatedMs(log.createdMs())
+                        .setDeletedMs(log.deletedMs())
+                        .setMovedMs(log.movedMs())
+                        .setHasReturned(log.hasReturned())
+                        .setNamedMs(log.namedMs()));
         return message;
     }
 

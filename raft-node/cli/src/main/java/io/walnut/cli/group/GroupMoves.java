@@ -9,16 +9,11 @@ import io.walnut.client.Record;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
-import io.walnut.protocol.v1.DescribeGroupRequest;
-import io.walnut.protocol.v1.DescribeGroupResponse.UnseenMoves;
-import io.walnut.protocol.v1.GroupServiceGrpc;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -37,8 +32,7 @@ final class GroupMoves {
     private final Map<String, Boolean> isHidden = new HashMap<>();
     private final Map<String, Long> restoredEnds = new HashMap<>();
     private @Nullable Map<String, ConsumerGroups.Position> positions;
-    private @Nullable UnseenMoves unseen;
-    private @Nullable Map<String, List<UnseenMoves.WorkInCopy>> workInCopies;
+    private @Nullable OtherLogs otherLogs;
 
     /** @param letterLog the log that has the letters */
     GroupMoves(Walnut walnut, String group, String letterLog) {
@@ -78,34 +72,17 @@ final class GroupMoves {
                         .filter(log -> !log.equals(letter.log()))
                         .anyMatch(log -> mayBeMovedCopy(log, letter, stored)
                                 && hasRecord(log, letter, stored)
-                                        .orElseGet(() -> mayHaveHadOtherName(log, letter, stored)));
+                                        .orElseGet(() -> otherLogs().canHaveHeld(log, letter, stored.timestamp())));
     }
 
-    /** Returns whether the group has worked in a restored copy of the letter's log, or in its original. A log that it has left alone does not count. */
+    /** Returns whether the group has worked in a restored copy of the letter's log, or in its original. A copy that it has left alone does not count. */
     boolean hasWorkedInCopy(DeadLetter letter, StoredRecord stored) {
-        if (workInCopies == null) {
-            workInCopies = unseen().getWorkInCopiesList().stream()
-                    .collect(Collectors.groupingBy(UnseenMoves.WorkInCopy::getLog));
-        }
-        return workInCopies.getOrDefault(letter.log(), List.of()).stream()
-                .anyMatch(work -> letter.offset() >= work.getReread().getOffset()
-                        && letter.offset() < work.getEndOffset()
-                        && stored.timestamp().toEpochMilli() <= work.getReread().getTimeMs()
-                        && readsLogOf(letter, stored));
+        return otherLogs().hasWorkInCopy(letter) && readsLogOf(letter, stored);
     }
 
     /** Returns whether the group has since been moved back in a log that is deleted or hidden from the operator, and that may be the letter's. */
     boolean mayHaveHiddenMove(DeadLetter letter, StoredRecord stored) {
-        return !readsLogOf(letter, stored)
-                && stored.timestamp().toEpochMilli()
-                        <= Math.max(unseen().getAnyNameMs(), unseen().getDeletedMsOrDefault(letter.log(), 0));
-    }
-
-    /** Returns whether a log of the group may have had the letter's offset under another name. That is not stored before the upgrade. */
-    private boolean mayHaveHadOtherName(String log, DeadLetter letter, StoredRecord stored) {
-        return !areStored
-                || letter.offset() < unseen().getReturnedEndsOrDefault(log, 0)
-                || rereads(log, letter, stored).anyMatch(ConsumerGroups.Reread::assumed);
+        return !readsLogOf(letter, stored) && otherLogs().hasMoveSince(letter, stored.timestamp());
     }
 
     /** Returns whether the moves of the group may have gone with the letter's log, or with the group's position in it. */
@@ -124,26 +101,11 @@ final class GroupMoves {
         }
     }
 
-    private UnseenMoves unseen() {
-        if (unseen == null) {
-            unseen = areStored ? askForUnseenMoves() : UnseenMoves.getDefaultInstance();
+    private OtherLogs otherLogs() {
+        if (otherLogs == null) {
+            otherLogs = areStored ? OtherLogs.ask(walnut, group, letterLog) : OtherLogs.UNKNOWN;
         }
-        return unseen;
-    }
-
-    private UnseenMoves askForUnseenMoves() {
-        try {
-            return walnut.admin()
-                    .call(
-                            GroupServiceGrpc.getDescribeGroupMethod(),
-                            DescribeGroupRequest.newBuilder()
-                                    .setName(group)
-                                    .setUnseenMovesFor(letterLog)
-                                    .build())
-                    .getUnseenMoves();
-        } catch (WalnutException.PermissionDenied e) {
-            return UnseenMoves.getDefaultInstance(); // without that right, only a dry run can succeed
-        }
+        return otherLogs;
     }
 
     boolean areStored() {
@@ -156,21 +118,24 @@ final class GroupMoves {
 
     /** Returns whether a log has the letter's record, or may have had it, because it is the letter's log under another name or a copy. */
     boolean mayHaveHeld(String log, DeadLetter letter, StoredRecord stored, Record record) {
-        boolean mayBeRenamed =
-                isReadByGroup(log) && !readsLogOf(letter, stored) && mayHaveHadOtherName(log, letter, stored);
+        boolean mayBeRenamed = isReadByGroup(log)
+                && !readsLogOf(letter, stored)
+                && otherLogs().canHaveHeld(log, letter, stored.timestamp());
         if (!mayBeLogOf(log, letter, stored)
                 || (isOtherPartition(log, letter) && !mayBeRenamed && !isRestored(log, letter))) {
             return false;
         }
         return hasRecord(log, letter.offset(), record)
-                .orElseGet(() -> mayBeRenamed || (isReadByGroup(log) && isRestoredFromLogOf(log, letter, stored)));
+                .orElseGet(() -> mayBeRenamed || isCopyOrOriginal(log, letter, stored));
     }
 
     /** A copy keeps the time of creation. */
-    private boolean isRestoredFromLogOf(String log, DeadLetter letter, StoredRecord stored) {
-        return isRestored(log, letter)
-                && readsLogOf(letter, stored)
-                && createdAt(log).equals(createdAt(letter.log()));
+    private boolean isCopyOrOriginal(String log, DeadLetter letter, StoredRecord stored) {
+        if (!readsLogOf(letter, stored)) {
+            return otherLogs().hasDeletedLogCreatedAt(letter, createdAt(log));
+        }
+        return createdAt(log).equals(createdAt(letter.log()))
+                && (isRestored(log, letter) || isRestored(letter.log(), letter));
     }
 
     private boolean mayBeMovedCopy(String log, DeadLetter letter, StoredRecord stored) {

@@ -97,9 +97,8 @@ final class GroupRedeliverCommand extends LetterCommand {
                     return;
                 }
                 requireEvenIfProcessed();
-            } else if (moves.hasWorkedInCopy(letter, stored)) {
-                requireEvenIfProcessed();
             }
+            requireNoWorkInCopy(moves, letter, stored);
             if (count == STEP_RECORDS) {
                 flush(stored.offset());
             }

@@ -198,9 +198,10 @@ final class GroupReplayCommand extends LetterCommand {
                     requireEvenIfProcessed();
                 }
             }
-            if (moves.wasMovedBackElsewhere(letter, stored) || moves.hasWorkedInCopy(letter, stored)) {
+            if (moves.wasMovedBackElsewhere(letter, stored)) {
                 requireEvenIfProcessed();
             }
+            requireNoWorkInCopy(moves, letter, stored);
             if (!evenIfProcessed && moves.mayHaveHiddenMove(letter, stored)) {
                 throw new BadLetterException(
                         "the group may have processed that record since, in a log that you may not see or that is deleted",

@@ -207,6 +207,17 @@ abstract class LetterCommand extends ClientCommand {
             }
         }
 
+        final void requireNoWorkInCopy(GroupMoves moves, DeadLetter letter, StoredRecord stored)
+                throws BadLetterException {
+            if (!evenIfProcessed && moves.hasWorkedInCopy(letter, stored)) {
+                throw new BadLetterException(
+                        "the group may have processed that record in a restored copy of log '" + letter.log()
+                                + "', or in its original, which may be deleted",
+                        "if it has not, add --even-if-processed. That decides for all such letters, unless --before-time limits them",
+                        "processed");
+            }
+        }
+
         /** Returns whether a letter takes the place of the earlier ones of its record. */
         boolean replacesEarlierLetters(DeadLetter letter, StoredRecord stored) {
             return true;

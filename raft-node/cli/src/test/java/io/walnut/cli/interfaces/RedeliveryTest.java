@@ -349,12 +349,9 @@ class RedeliveryTest {
     void neitherAnUnrelatedRestoredLogNorAnUntouchedCopyStopsARedelivery(@TempDir Path backups) throws Exception {
         create("stranger", LogSettings.KEEP_ALL, "other");
         walnut.trim("stranger", 1);
-        create("kin", LogSettings.KEEP_ALL, "poison");
-        walnut.queue("kin", "kin").create(QueueSettings.DEFAULTS.withDeadLetterLog("kin.dead"));
+        JobQueue queue = queueWithTimer("kin", "poison");
+        rejectOne(queue, "kin.dead");
         ports.cli("", "backup create " + backups);
-        JobQueue queue = walnut.queue("kin", "kin");
-        queue.reject(List.of(queue.take(1, Duration.ZERO).getFirst().receipt()), "a bug");
-        await(() -> walnut.describe("kin.dead").endOffset() == 1);
 
         ports.cli("", "backup restore-log " + backups + " kin --as kin.copy");
         ports.cli("", "backup restore-log " + backups + " stranger --as stranger.copy");
@@ -362,7 +359,56 @@ class RedeliveryTest {
         walnut.delete("kin.copy");
         ports.cli("", "log undelete kin.copy");
         ports.cli("", redeliver("kin") + " --log kin");
-        assertThat(queue.describe().depth()).isOne();
+        assertThat(queue.describe().depth()).isEqualTo(2);
+    }
+
+    @Test
+    void aJobBehindATimerCountsAsWorkInACopyThatIsOlderThanTheLetter(@TempDir Path backups) throws Exception {
+        JobQueue queue = queueWithTimer("early", "poison");
+        ports.cli("", "backup create " + backups);
+        ports.cli("", "backup restore-log " + backups + " early --as early.copy");
+        rejectOne(queue, "early.dead");
+        String command = redeliver("early") + " --log early";
+        ports.cli("", command + " --dry-run");
+
+        JobQueue copy = walnut.queue("early.copy", "early");
+        copy.ack(copy.take(1, Duration.ofSeconds(10)).getFirst());
+        assertThat(ports.run("", command).err()).contains("may have processed that record in a restored copy");
+    }
+
+    /** The timer keeps the cursor of the queue at 0. */
+    private JobQueue queueWithTimer(String name, String job) {
+        walnut.createLog(name);
+        walnut.append(name, record("timer").withDueTime(Instant.now().plus(Duration.ofHours(1))));
+        walnut.append(name, record(job));
+        JobQueue queue = walnut.queue(name, name);
+        queue.create(QueueSettings.DEFAULTS.withDeadLetterLog(name + ".dead"));
+        return queue;
+    }
+
+    private void rejectOne(JobQueue queue, String letters) {
+        queue.reject(List.of(queue.take(1, Duration.ofSeconds(10)).getFirst().receipt()), "a bug");
+        await(() -> walnut.describe(letters).endOffset() == 1);
+    }
+
+    @Test
+    void theOriginalCountsForTheLetterOfADeletedCopy(@TempDir Path backups) throws Exception {
+        create("root", LogSettings.KEEP_ALL.withIndexKeys(true), "poison");
+        ports.cli("", "backup create " + backups);
+        ports.cli("", "backup restore-log " + backups + " root --as branch");
+        failAll("branch");
+        walnut.delete("branch");
+        walnut.trim("root", 1);
+        String replay = "group replay branch branch.dead --to ";
+        assertThat(ports.run("", replay + "root").err()).contains("'root' keeps the history of its keys");
+
+        walnut.commitCursor("root", "branch", 1);
+        walnut.purge(walnut.listDeleted("branch").getFirst());
+        walnut.createLog("branch.retries");
+        assertThat(ports.run("", replay + "root").err()).contains("'root' keeps the history of its keys");
+        assertThat(ports.run("", replay + "branch.retries").err()).contains("may have processed that record");
+        walnut.delete("root");
+        assertThat(ports.run("", replay + "branch.retries").err()).contains("may have processed that record");
     }
 
     @Test

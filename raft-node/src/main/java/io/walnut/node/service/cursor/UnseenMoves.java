@@ -18,14 +18,22 @@ import java.util.stream.Stream;
  * The moves of a group that its description does not show, and after which it may have processed the record of a dead letter. Finding them
  * takes time linear in the number of logs that have cursors or can be undeleted.
  *
- * @param anyNameMs the last move back in a log that is hidden from the caller, or that is deleted and may have had another name; 0 if none
- * @param deletedMs the last move back in the other deleted logs, by their names
+ * @param hiddenMs the last move back in a log that is hidden from the caller; 0 if none
+ * @param deleted the other deleted logs in which the group has a position
  * @param returnedEnds for the group's logs that have been undeleted or restored, the end that they had then
+ * @param sharedEnds for the group's logs, the offset below which it has also worked on their records in a copy, or in their original
  */
 public record UnseenMoves(
-        long anyNameMs, Map<String, Long> deletedMs, Map<String, Long> returnedEnds, List<WorkInCopy> workInCopies) {
-    /** The group has worked in another log that has the records of {@code log} below {@code endOffset}, after this reread there. */
-    public record WorkInCopy(String log, Reread reread, long endOffset) {}
+        long hiddenMs, List<DeletedLog> deleted, Map<String, Long> returnedEnds, Map<String, Long> sharedEnds) {
+    /**
+     * A deleted log.
+     *
+     * @param movedMs the last move back; 0 if none
+     * @param hasReturned whether it has been undeleted or restored, and so may have had any name
+     * @param namedMs otherwise, the time since which it is known to have had this name
+     */
+    public record DeletedLog(
+            String name, long createdMs, long deletedMs, long movedMs, boolean hasReturned, long namedMs) {}
 
     /** Finds them for the letters in the log {@code letters}. */
     public static UnseenMoves find(LogReplica replica, String group, String letters, Predicate<String> visible) {
@@ -36,66 +44,68 @@ public record UnseenMoves(
                 .boxed()
                 .flatMap(logId -> backlogs.log(logId).stream())
                 .toList();
-        List<LogInfo> shown =
-                live.stream().filter(log -> visible.test(log.name())).toList();
-        List<LogInfo> deleted = replica.deletedLogs()
+        Map<LogInfo, Long> deletedMs = new HashMap<>();
+        replica.deletedLogs()
                 .recoverableUpTo(Long.MAX_VALUE)
-                .flatMap(deletion -> replica.deletedLogs().describeLogs(deletion.id()).stream())
-                .filter(log -> !backlogs.rereads(log.id(), group).isEmpty())
-                .toList();
+                .forEach(deletion -> replica.deletedLogs().describeLogs(deletion.id()).stream()
+                        .filter(log -> !backlogs.rereads(log.id(), group).isEmpty())
+                        .forEach(log -> deletedMs.put(log, deletion.deletedMs())));
+        List<LogInfo> all =
+                Stream.concat(live.stream(), deletedMs.keySet().stream()).toList();
 
         long lastLetterMs = replica.find(letters).map(LogInfo::lastAppendMs).orElse(Long.MAX_VALUE);
-        long anyNameMs = 0;
-        Map<String, Long> deletedMs = new HashMap<>();
-        for (LogInfo log : Stream.concat(live.stream().filter(log -> !visible.test(log.name())), deleted.stream())
-                .toList()) {
-            boolean hasReturned = logs.returnedEnd(log.id()) > 0;
-            if (log.endOffset() == 0 || (log.createdMs() > lastLetterMs && !hasReturned)) {
-                continue; // no letter is from this log
+        long hiddenMs = 0;
+        List<DeletedLog> deleted = new ArrayList<>();
+        Map<String, Long> returnedEnds = new HashMap<>();
+        List<LogInfo> shown = new ArrayList<>();
+        for (LogInfo log : all) {
+            long returnedEnd = logs.returnedEnd(log.id());
+            if (log.endOffset() == 0 || (log.createdMs() > lastLetterMs && returnedEnd == 0)) {
+                continue; // it has the record of no letter
             }
-            long movedMs = lastKnownMs(backlogs.rereads(log.id(), group));
-            if (hasReturned || !visible.test(log.name())) {
-                anyNameMs = Math.max(anyNameMs, movedMs);
+            List<Reread> rereads = backlogs.rereads(log.id(), group);
+            Long deletionMs = deletedMs.get(log);
+            if (!visible.test(log.name())) {
+                hiddenMs = Math.max(hiddenMs, lastMs(rereads, false));
+            } else if (deletionMs != null) {
+                // Renames from before the state had rereads are not known.
+                long namedMs = Math.max(log.createdMs(), lastMs(rereads, true));
+                deleted.add(new DeletedLog(
+                        log.name(), log.createdMs(), deletionMs, lastMs(rereads, false), returnedEnd > 0, namedMs));
             } else {
-                deletedMs.merge(log.name(), movedMs, Math::max);
+                shown.add(log);
+                if (returnedEnd > 0) {
+                    returnedEnds.put(log.name(), returnedEnd);
+                }
             }
         }
-
-        Map<String, Long> returnedEnds = new HashMap<>();
-        shown.stream()
-                .filter(log -> logs.returnedEnd(log.id()) > 0)
-                .forEach(log -> returnedEnds.put(log.name(), logs.returnedEnd(log.id())));
-        List<LogInfo> all = Stream.concat(live.stream(), deleted.stream()).toList();
-        return new UnseenMoves(anyNameMs, deletedMs, returnedEnds, workInCopies(replica, group, shown, all));
+        List<LogInfo> used = all.stream()
+                .filter(log -> backlogs.hasUsedCursor(log.id(), group))
+                .toList();
+        return new UnseenMoves(hiddenMs, deleted, returnedEnds, sharedEnds(logs, shown, used));
     }
 
-    private static long lastKnownMs(List<Reread> rereads) {
+    private static long lastMs(List<Reread> rereads, boolean assumed) {
         return rereads.stream()
-                .filter(reread -> !reread.assumed())
+                .filter(reread -> reread.assumed() == assumed)
                 .mapToLong(Reread::timeMs)
                 .max()
                 .orElse(0);
     }
 
-    private static List<WorkInCopy> workInCopies(
-            LogReplica replica, String group, List<LogInfo> origins, List<LogInfo> all) {
-        Logs logs = replica.logs();
+    private static Map<String, Long> sharedEnds(Logs logs, List<LogInfo> origins, List<LogInfo> used) {
         Map<Long, List<LogInfo>> byAncestor = new HashMap<>();
-        origins.forEach(log -> ancestors(logs, log)
+        used.forEach(log -> ancestors(logs, log)
                 .forEach(id ->
                         byAncestor.computeIfAbsent(id, _ -> new ArrayList<>()).add(log)));
-        List<WorkInCopy> work = new ArrayList<>();
-        for (LogInfo copy : all) {
-            ancestors(logs, copy)
+        Map<String, Long> ends = new HashMap<>();
+        for (LogInfo origin : origins) {
+            ancestors(logs, origin)
                     .flatMap(id -> byAncestor.getOrDefault(id, List.of()).stream())
-                    .filter(origin -> origin.id() != copy.id() && origin.createdMs() == copy.createdMs())
-                    .distinct()
-                    .forEach(origin -> replica.backlogs()
-                            .rereadsWithWork(copy.id(), group)
-                            .forEach(reread ->
-                                    work.add(new WorkInCopy(origin.name(), reread, sharedEnd(logs, origin, copy)))));
+                    .filter(other -> other.id() != origin.id() && other.createdMs() == origin.createdMs())
+                    .forEach(other -> ends.merge(origin.name(), sharedEnd(logs, origin, other), Math::max));
         }
-        return work;
+        return ends;
     }
 
     /** Returns the ids of a log and of the logs of which it is a copy. */

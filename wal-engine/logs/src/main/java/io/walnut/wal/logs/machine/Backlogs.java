@@ -18,7 +18,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.Supplier;
 import java.util.stream.LongStream;
-import java.util.stream.Stream;
 
 /** Finds out how far cursors are behind the ends of their logs. Reads index files, but no records. Thread-safe. */
 public final class Backlogs {
@@ -94,25 +93,12 @@ public final class Backlogs {
                 .toList();
     }
 
-    /**
-     * Returns those known {@link #rereads} with which a cursor may have done any work. The time of each is no later than that work. A queue
-     * does not store when it has finished a job beyond its cursor, so such a job counts for all of them.
-     */
-    public List<Reread> rereadsWithWork(long logId, String cursor) {
+    /** Returns whether a log has a cursor or queue, unless a restore has copied that and nothing has used it since. The log may be a deleted one. */
+    public boolean hasUsedCursor(long logId, String cursor) {
         LogState log = byId.stored(logId);
-        CursorState state = log == null ? null : CursorCommands.find(log, cursor);
-        if (log == null || state == null) {
-            return List.of();
-        }
-        Stream<Reread> known = rereads(logId, cursor).stream().filter(reread -> !reread.assumed());
-        if (log.withCursors(cursors -> cursors.hasFinishedBeyond(cursor))) {
-            return known.toList();
-        }
-        if (log.origin().endOffset() > 0) { // the last move may be one from the backup
-            return known.filter(reread -> reread.timeMs() <= state.movedMs()).toList();
-        }
-        return known.map(reread -> new Reread(reread.offset(), Math.min(reread.timeMs(), state.movedMs())))
-                .toList();
+        return log != null
+                && CursorCommands.find(log, cursor) != null
+                && !CursorCommands.isUnusedCopy(clock, log, cursor);
     }
 
     /** Returns the state of a queue, or empty if the cursor is not a queue. */

@@ -49,21 +49,36 @@ record CursorCommands(AppliedPosition applied, StateClock clock, LogsById byId) 
         log.cursors().keySet().forEach(cursor -> reread(log, cursor, 0));
     }
 
-    /** Like {@link #rereadAll}. In a restored log, a cursor that has moved since its last reread still counts as moved afterwards. */
+    /** Like {@link #rereadAll}, but does not let a cursor that has been used pass for an {@linkplain #isUnusedCopy unused copy}. */
     void undeleted(LogState log) {
-        if (log.origin().endOffset() > 0) {
-            long nowMs = clock.rewinds().visible(clock.lastTimestampMs());
-            log.cursors()
-                    .forEach((cursor, state) -> log.withCursors(cursors -> {
-                        if (cursors.rereads().getOrDefault(cursor, List.of()).stream()
-                                .anyMatch(reread -> !reread.assumed()
-                                        && clock.rewinds().visible(reread.timeMs()) <= state.movedMs())) {
-                            cursors.touch(cursor, Math.max(nowMs, state.movedMs()));
-                        }
-                        return null;
-                    }));
-        }
+        List<String> used = log.cursors().keySet().stream()
+                .filter(cursor -> !isUnusedCopy(clock, log, cursor))
+                .toList();
         rereadAll(log);
+        used.forEach(cursor -> used(log, cursor));
+    }
+
+    /** Notes the first use of a cursor that a restore has copied. A queue can finish jobs without moving its cursor. */
+    void used(LogState log, String cursor) {
+        if (isUnusedCopy(clock, log, cursor)) {
+            log.withCursors(cursors -> {
+                cursors.touch(cursor, clock.rewinds().visible(clock.lastTimestampMs()));
+                return null;
+            });
+        }
+    }
+
+    /** Returns whether a cursor of a restored log has not moved since its rereads, of which the restore is one. Never before version 6. */
+    static boolean isUnusedCopy(StateClock clock, LogState log, String cursor) {
+        return log.hasStoredOrigin()
+                && log.withCursors(cursors -> {
+                    CursorState state = cursors.all().get(cursor);
+                    List<Reread> rereads = cursors.rereads().getOrDefault(cursor, List.of());
+                    return state != null
+                            && !rereads.isEmpty()
+                            && rereads.stream()
+                                    .allMatch(reread -> clock.rewinds().visible(reread.timeMs()) > state.movedMs());
+                });
     }
 
     /** Notes that a cursor or queue may have read the records from an offset on again. */
@@ -101,6 +116,7 @@ record CursorCommands(AppliedPosition applied, StateClock clock, LogsById byId) 
                 return null;
             });
             moved(log, move.cursor(), before, move.offset());
+            used(log, move.cursor());
         }
         return null;
     }

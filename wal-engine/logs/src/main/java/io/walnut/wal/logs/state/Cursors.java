@@ -121,12 +121,6 @@ public final class Cursors {
         }
     }
 
-    /** Returns whether a cursor is that of a queue which has finished a job behind an unfinished one. */
-    public boolean hasFinishedBeyond(String name) {
-        JobQueue queue = queues.get(name);
-        return queue != null && queue.info(0, 0).depth() < queue.nextOffset() - queue.offset();
-    }
-
     /** Counts a cursor as moved at a time, although it keeps its offset. */
     public void touch(String name, long nowMs) {
         put(name, get(name).moved(get(name).offset(), nowMs));
