@@ -192,7 +192,8 @@ final class GroupService implements GroupServiceGrpc.AsyncService, BindableServi
                         .setDeletedMs(log.deletedMs())
                         .setMovedMs(log.movedMs())
                         .setHasReturned(log.hasReturned())
-                        .setNamedMs(log.namedMs()));
+                        .setNamedMs(log.namedMs())
+                        .setSharedEnd(log.sharedEnd()));
         return message;
     }
 

@@ -77,7 +77,9 @@ final class GroupMoves {
 
     /** Returns whether the group has worked in a restored copy of the letter's log, or in its original. A copy that it has left alone does not count. */
     boolean hasWorkedInCopy(DeadLetter letter, StoredRecord stored) {
-        return otherLogs().hasWorkInCopy(letter) && readsLogOf(letter, stored);
+        return readsLogOf(letter, stored)
+                ? otherLogs().hasWorkInCopy(letter)
+                : otherLogs().hasWorkInCopyOfDeleted(letter);
     }
 
     /** Returns whether the group has since been moved back in a log that is deleted or hidden from the operator, and that may be the letter's. */

@@ -57,6 +57,11 @@ final class OtherLogs {
         return letter.offset() < answer.getSharedEndsOrDefault(letter.log(), 0);
     }
 
+    /** Like {@link #hasWorkInCopy}, for the deleted logs of that name. */
+    boolean hasWorkInCopyOfDeleted(DeadLetter letter) {
+        return deletedAs(letter).stream().anyMatch(log -> letter.offset() < log.getSharedEnd());
+    }
+
     /** Returns whether the group has been moved back since a letter in a hidden or deleted log that can have its record. */
     boolean hasMoveSince(DeadLetter letter, Instant written) {
         long deletedMs = isFromKnownLog(letter, written)

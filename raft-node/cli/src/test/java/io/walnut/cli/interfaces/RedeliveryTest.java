@@ -374,6 +374,33 @@ class RedeliveryTest {
         JobQueue copy = walnut.queue("early.copy", "early");
         copy.ack(copy.take(1, Duration.ofSeconds(10)).getFirst());
         assertThat(ports.run("", command).err()).contains("may have processed that record in a restored copy");
+
+        walnut.delete("early");
+        assertThat(ports.run("", "group replay early early.dead --to early.copy")
+                        .err())
+                .contains("may have processed that record in a restored copy");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aDeletedOriginalCountsAsFarAsTheGroupHasGotThere(boolean processed, @TempDir Path backups) throws Exception {
+        String name = "mistake-" + processed;
+        walnut.partitioned(name).create(1, LogSettings.KEEP_ALL);
+        ports.cli("", "queue create " + name + " " + name + " --dead-letter-log " + name + ".dead");
+        ports.cli("", "log grow " + name + " 2");
+        walnut.append(name + "/1", record("job"));
+        ports.cli("", "backup create " + backups);
+        JobQueue queue = walnut.queue(name, name);
+        if (processed) {
+            queue.ack(queue.take(1, Duration.ofSeconds(10)).getFirst());
+        }
+        walnut.delete(name);
+        ports.cli("", "backup restore-log " + backups + " " + name + " --as " + name);
+        rejectOne(walnut.queue(name, name), name + ".dead");
+
+        assertThat(ports.run("", redeliver(name)).err().contains("may have processed that record"))
+                .isEqualTo(processed);
+        assertThat(walnut.queue(name, name).describe().depth()).isEqualTo(processed ? 0 : 1);
     }
 
     /** The timer keeps the cursor of the queue at 0. */

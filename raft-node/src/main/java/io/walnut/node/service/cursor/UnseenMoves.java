@@ -1,9 +1,7 @@
 package io.walnut.node.service.cursor;
 
 import io.walnut.node.service.state.LogReplica;
-import io.walnut.wal.logs.LogAncestry;
 import io.walnut.wal.logs.LogInfo;
-import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.Reread;
 import io.walnut.wal.logs.machine.Backlogs;
 import io.walnut.wal.logs.machine.Logs;
@@ -31,9 +29,16 @@ public record UnseenMoves(
      * @param movedMs the last move back; 0 if none
      * @param hasReturned whether it has been undeleted or restored, and so may have had any name
      * @param namedMs otherwise, the time since which it is known to have had this name
+     * @param sharedEnd as in {@link UnseenMoves#sharedEnds}
      */
     public record DeletedLog(
-            String name, long createdMs, long deletedMs, long movedMs, boolean hasReturned, long namedMs) {}
+            String name,
+            long createdMs,
+            long deletedMs,
+            long movedMs,
+            boolean hasReturned,
+            long namedMs,
+            long sharedEnd) {}
 
     /** Finds them for the letters in the log {@code letters}. */
     public static UnseenMoves find(LogReplica replica, String group, String letters, Predicate<String> visible) {
@@ -48,7 +53,7 @@ public record UnseenMoves(
         replica.deletedLogs()
                 .recoverableUpTo(Long.MAX_VALUE)
                 .forEach(deletion -> replica.deletedLogs().describeLogs(deletion.id()).stream()
-                        .filter(log -> !backlogs.rereads(log.id(), group).isEmpty())
+                        .filter(log -> backlogs.reached(log.id(), group).isPresent())
                         .forEach(log -> deletedMs.put(log, deletion.deletedMs())));
         List<LogInfo> all =
                 Stream.concat(live.stream(), deletedMs.keySet().stream()).toList();
@@ -57,7 +62,8 @@ public record UnseenMoves(
         long hiddenMs = 0;
         List<DeletedLog> deleted = new ArrayList<>();
         Map<String, Long> returnedEnds = new HashMap<>();
-        List<LogInfo> shown = new ArrayList<>();
+        Map<String, Long> sharedEnds = new HashMap<>();
+        var copies = new WorkInCopies(logs, backlogs, group, all);
         for (LogInfo log : all) {
             long returnedEnd = logs.returnedEnd(log.id());
             if (log.endOffset() == 0 || (log.createdMs() > lastLetterMs && returnedEnd == 0)) {
@@ -71,18 +77,24 @@ public record UnseenMoves(
                 // Renames from before the state had rereads are not known.
                 long namedMs = Math.max(log.createdMs(), lastMs(rereads, true));
                 deleted.add(new DeletedLog(
-                        log.name(), log.createdMs(), deletionMs, lastMs(rereads, false), returnedEnd > 0, namedMs));
+                        log.name(),
+                        log.createdMs(),
+                        deletionMs,
+                        lastMs(rereads, false),
+                        returnedEnd > 0,
+                        namedMs,
+                        copies.sharedEnd(log)));
             } else {
-                shown.add(log);
+                long sharedEnd = copies.sharedEnd(log);
+                if (sharedEnd > 0) {
+                    sharedEnds.put(log.name(), sharedEnd);
+                }
                 if (returnedEnd > 0) {
                     returnedEnds.put(log.name(), returnedEnd);
                 }
             }
         }
-        List<LogInfo> used = all.stream()
-                .filter(log -> backlogs.hasUsedCursor(log.id(), group))
-                .toList();
-        return new UnseenMoves(hiddenMs, deleted, returnedEnds, sharedEnds(logs, shown, used));
+        return new UnseenMoves(hiddenMs, deleted, returnedEnds, sharedEnds);
     }
 
     private static long lastMs(List<Reread> rereads, boolean assumed) {
@@ -91,37 +103,5 @@ public record UnseenMoves(
                 .mapToLong(Reread::timeMs)
                 .max()
                 .orElse(0);
-    }
-
-    private static Map<String, Long> sharedEnds(Logs logs, List<LogInfo> origins, List<LogInfo> used) {
-        Map<Long, List<LogInfo>> byAncestor = new HashMap<>();
-        used.forEach(log -> ancestors(logs, log)
-                .forEach(id ->
-                        byAncestor.computeIfAbsent(id, _ -> new ArrayList<>()).add(log)));
-        Map<String, Long> ends = new HashMap<>();
-        for (LogInfo origin : origins) {
-            ancestors(logs, origin)
-                    .flatMap(id -> byAncestor.getOrDefault(id, List.of()).stream())
-                    .filter(other -> other.id() != origin.id() && other.createdMs() == origin.createdMs())
-                    .forEach(other -> ends.merge(origin.name(), sharedEnd(logs, origin, other), Math::max));
-        }
-        return ends;
-    }
-
-    /** Returns the ids of a log and of the logs of which it is a copy. */
-    private static Stream<Long> ancestors(Logs logs, LogInfo log) {
-        return Stream.concat(
-                Stream.of(log.id()),
-                logs.ancestry(log.id()).stream().flatMap(found -> found.sharedEnds().keySet().stream()));
-    }
-
-    /** A copy from another cluster is not known to share any record. It may, if this cluster was restored from that one. */
-    private static long sharedEnd(Logs logs, LogInfo log, LogInfo other) {
-        LogAncestry first = logs.ancestry(log.id()).orElse(null);
-        LogAncestry second = logs.ancestry(other.id()).orElse(null);
-        long known = first == null || second == null ? 0 : logs.sharedEnd(first, second);
-        return known > 0 || LogName.partitionNumber(log.name()) != LogName.partitionNumber(other.name())
-                ? known
-                : Math.max(logs.returnedEnd(log.id()), logs.returnedEnd(other.id()));
     }
 }

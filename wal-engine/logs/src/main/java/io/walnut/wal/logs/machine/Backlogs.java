@@ -10,12 +10,14 @@ import io.walnut.wal.logs.archive.ArchivedRange;
 import io.walnut.wal.logs.archive.BatchSummary;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.state.CursorState;
+import io.walnut.wal.logs.state.JobQueue;
 import io.walnut.wal.logs.state.LogState;
 import io.walnut.wal.logs.state.LogsById;
 import java.io.UncheckedIOException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.function.Supplier;
 import java.util.stream.LongStream;
 
@@ -93,12 +95,28 @@ public final class Backlogs {
                 .toList();
     }
 
-    /** Returns whether a log has a cursor or queue, unless a restore has copied that and nothing has used it since. The log may be a deleted one. */
-    public boolean hasUsedCursor(long logId, String cursor) {
+    /**
+     * Returns the offset below which a cursor or queue has got the records of a log, which may be a deleted one. Empty if there is no such
+     * cursor.
+     */
+    public OptionalLong reached(long logId, String cursor) {
         LogState log = byId.stored(logId);
-        return log != null
-                && CursorCommands.find(log, cursor) != null
-                && !CursorCommands.isUnusedCopy(clock, log, cursor);
+        if (log == null || !log.hasExtras()) {
+            return OptionalLong.empty();
+        }
+        return log.withCursors(cursors -> {
+            CursorState state = cursors.all().get(cursor);
+            JobQueue queue = cursors.queues().get(cursor);
+            return state == null
+                    ? OptionalLong.empty()
+                    : OptionalLong.of(queue == null ? state.offset() : queue.nextOffset());
+        });
+    }
+
+    /** Returns whether a restore has copied a cursor or queue, and nothing has used it since. The log may be a deleted one. */
+    public boolean isUnusedCopy(long logId, String cursor) {
+        LogState log = byId.stored(logId);
+        return log != null && CursorCommands.isUnusedCopy(clock, log, cursor);
     }
 
     /** Returns the state of a queue, or empty if the cursor is not a queue. */

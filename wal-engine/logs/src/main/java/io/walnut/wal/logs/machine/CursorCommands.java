@@ -68,16 +68,18 @@ record CursorCommands(AppliedPosition applied, StateClock clock, LogsById byId) 
         }
     }
 
-    /** Returns whether a cursor of a restored log has not moved since its rereads, of which the restore is one. Never before version 6. */
+    /** Returns whether a cursor of a restored log has not moved since its known rereads. A restore is one from version 6 of the state on. */
     static boolean isUnusedCopy(StateClock clock, LogState log, String cursor) {
         return log.hasStoredOrigin()
                 && log.withCursors(cursors -> {
                     CursorState state = cursors.all().get(cursor);
-                    List<Reread> rereads = cursors.rereads().getOrDefault(cursor, List.of());
                     return state != null
-                            && !rereads.isEmpty()
-                            && rereads.stream()
-                                    .allMatch(reread -> clock.rewinds().visible(reread.timeMs()) > state.movedMs());
+                            && cursors.rereads().getOrDefault(cursor, List.of()).stream()
+                                            .filter(reread -> !reread.assumed())
+                                            .mapToLong(reread -> clock.rewinds().visible(reread.timeMs()))
+                                            .min()
+                                            .orElse(Long.MIN_VALUE)
+                                    > state.movedMs();
                 });
     }
 

@@ -131,6 +131,24 @@ class RestoreCommandsTest {
                 .isInstanceOf(Result.Done.class);
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aCopyIsKnownToBeUnusedOnlyIfItWasRestoredAfterTheUpgrade(boolean afterUpgrade) throws Exception {
+        LogStateMachine state = beforeTheLastStep(5);
+        if (!afterUpgrade) {
+            finish(state, bytes -> bytes);
+        }
+        apply(state, new Command.Upgrade(StateVersion.latest()));
+        if (afterUpgrade) {
+            apply(state, new Command.UseQueues(50, List.of(new QueueRequest.Reset(1, "q", 4, OffsetRanges.NONE))));
+            apply(state, new Command.Append(60, List.of(batch(1))));
+            assertThat(state.backlogs().cursors(1).get("q").movedMs()).isEqualTo(50);
+            apply(state, new Command.Import(60, List.of(batch(3)), List.of(60L)));
+            assertThat(finish(state, bytes -> bytes)).isInstanceOf(Result.Done.class);
+        }
+        assertThat(state.backlogs().isUnusedCopy(3, "q")).isEqualTo(afterUpgrade);
+    }
+
     @Test
     void aRestoredCursorCountsAsMovedBack() throws Exception {
         LogStateMachine state = beforeTheLastStep();
