@@ -18,6 +18,7 @@ import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.command.QueueRequest;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.image.ImageReader;
+import io.walnut.wal.logs.state.CursorState;
 import io.walnut.wal.logs.state.LogState;
 import java.io.ByteArrayInputStream;
 import java.nio.ByteBuffer;
@@ -142,7 +143,7 @@ class RestoreCommandsTest {
         if (afterUpgrade) {
             apply(state, new Command.UseQueues(50, List.of(new QueueRequest.Reset(1, "q", 4, OffsetRanges.NONE))));
             apply(state, new Command.Append(60, List.of(batch(1))));
-            assertThat(state.backlogs().cursors(1).get("q").movedMs()).isEqualTo(50);
+            assertThat(state.backlogs().cursors(1)).extractingByKey("q").returns(50L, CursorState::movedMs);
             apply(state, new Command.Import(60, List.of(batch(3)), List.of(60L)));
             assertThat(finish(state, bytes -> bytes)).isInstanceOf(Result.Done.class);
         }
