@@ -43,11 +43,12 @@ class ClusterHashTest {
             for (String log : List.of("a", "b", "empty", "z")) {
                 cluster.walnut.createLog(log);
             }
-            // A member stops if one of the first entries of a term differs, so the record that is altered below comes
-            // after them.
+            // A member stops if an entry in the fingerprint of a term differs, so the altered record comes after those.
+            cluster.walnut.createLog("filler");
             for (int i = 0; i < TermFingerprint.MAX_CHECKSUMS; i++) {
-                cluster.walnut.createLog("unused-" + i);
+                cluster.append("filler", i, 10);
             }
+            cluster.walnut.delete("filler");
             cluster.append("a", 0, 10);
             String one = hash(cluster).hash();
             cluster.walnut.append("b", Record.of(new byte[1]), Record.of(new byte[1]), Record.of(new byte[1]));
