@@ -30,7 +30,9 @@ import io.walnut.protocol.v1.ReportFailureResponse;
 import io.walnut.protocol.v1.SeekGroupRequest;
 import io.walnut.protocol.v1.SeekGroupResponse;
 import io.walnut.wal.logs.QueueInfo;
+import io.walnut.wal.logs.Reread;
 import io.walnut.wal.record.Header;
+import java.util.List;
 
 /** Translates the gRPC calls on consumer groups into operations of the service layer. All handlers run in virtual threads. */
 final class GroupService implements GroupServiceGrpc.AsyncService, BindableService {
@@ -184,7 +186,19 @@ final class GroupService implements GroupServiceGrpc.AsyncService, BindableServi
         var message = DescribeGroupResponse.UnseenMoves.newBuilder()
                 .setHiddenMs(moves.hiddenMs())
                 .putAllReturnedEnds(moves.returnedEnds())
-                .putAllSharedEnds(moves.sharedEnds());
+                .putAllSharedEnds(moves.sharedEnds())
+                .setRemovedSinceMs(moves.removed().sinceMs())
+                .setEvictedMs(moves.removed().evictedMs())
+                .setEvictedCopyMs(moves.removed().evictedCopyMs());
+        moves.removed()
+                .positions()
+                .forEach(position -> message.addRemovedBuilder()
+                        .setLog(position.log())
+                        .setCreatedMs(position.cursor().createdMs())
+                        .setRemovedMs(position.removedMs())
+                        .setEndOffset(position.cursor().endOffset())
+                        .addAllRereads(rereads(position.cursor().rereads()))
+                        .setSharedEnd(position.sharedEnd()));
         moves.deleted()
                 .forEach(log -> message.addDeletedBuilder()
                         .setName(log.name())
@@ -198,20 +212,25 @@ final class GroupService implements GroupServiceGrpc.AsyncService, BindableServi
     }
 
     private static DescribeGroupResponse.Position.Builder position(ConsumerGroup.Position position) {
-        var message = DescribeGroupResponse.Position.newBuilder()
+        return DescribeGroupResponse.Position.newBuilder()
                 .setLog(position.log())
                 .setOffset(position.offset())
                 .setEndOffset(position.endOffset())
                 .setLag(position.lag())
                 .setLagMs(position.lagMs())
                 .setMember(position.member())
-                .setToRedeliver(position.toRedeliver());
-        position.rereads()
-                .forEach(reread -> message.addRereadsBuilder()
+                .setToRedeliver(position.toRedeliver())
+                .addAllRereads(rereads(position.rereads()));
+    }
+
+    private static List<DescribeGroupResponse.Reread> rereads(List<Reread> rereads) {
+        return rereads.stream()
+                .map(reread -> DescribeGroupResponse.Reread.newBuilder()
                         .setOffset(reread.offset())
                         .setTimeMs(reread.timeMs())
-                        .setAssumed(reread.assumed()));
-        return message;
+                        .setAssumed(reread.assumed())
+                        .build())
+                .toList();
     }
 
     private GroupTotals totals(ConsumerGroup group) {

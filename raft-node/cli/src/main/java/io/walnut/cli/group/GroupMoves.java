@@ -29,7 +29,6 @@ final class GroupMoves {
     // What the cluster has answered, by the name of the log.
     private final Map<String, Instant> created = new HashMap<>();
     private final Map<String, Boolean> nothingFinished = new HashMap<>();
-    private final Map<String, Boolean> isHidden = new HashMap<>();
     private final Map<String, Long> restoredEnds = new HashMap<>();
     private @Nullable Map<String, ConsumerGroups.Position> positions;
     private @Nullable OtherLogs otherLogs;
@@ -87,20 +86,22 @@ final class GroupMoves {
         return !readsLogOf(letter, stored) && otherLogs().hasMoveSince(letter, stored.timestamp());
     }
 
-    /** Returns whether the moves of the group may have gone with the letter's log, or with the group's position in it. */
-    boolean mayBeForgotten(DeadLetter letter, StoredRecord stored) {
-        return !readsLogOf(letter, stored) && !isHidden.computeIfAbsent(letter.log(), this::isHidden);
+    /** Returns whether the group may have processed the record before it was removed from the letter's log, or that log was purged. */
+    boolean mayHaveProcessedBeforeRemoval(DeadLetter letter, StoredRecord stored) {
+        return !readsLogOf(letter, stored) && otherLogs().removed().mayHaveProcessed(letter, stored.timestamp());
     }
 
-    private boolean isHidden(String log) {
-        try {
-            var _ = walnut.describe(log);
-            return false;
-        } catch (WalnutException.PermissionDenied e) {
-            return true;
-        } catch (WalnutException.LogNotFound | WalnutException.InvalidRequest e) {
-            return false;
-        }
+    /** Returns whether the cluster may have evicted the group's position in the letter's log, in its original or in a copy. */
+    boolean mayBeEvicted(DeadLetter letter, StoredRecord stored) {
+        RemovedPositions removed = otherLogs().removed();
+        return removed.lackCopySince(stored.timestamp())
+                || (removed.lackOneSince(stored.timestamp())
+                        && (!readsLogOf(letter, stored) || isRestored(letter.log(), letter)));
+    }
+
+    /** Returns whether the group no longer reads the letter's log, and the cluster did not store moves yet when the letter was written. */
+    boolean isOlderThanStoredMoves(DeadLetter letter, StoredRecord stored) {
+        return !readsLogOf(letter, stored) && otherLogs().removed().beginAfter(stored.timestamp());
     }
 
     private OtherLogs otherLogs() {

@@ -98,7 +98,7 @@ final class GroupRedeliverCommand extends LetterCommand {
                 }
                 requireEvenIfProcessed();
             }
-            requireNoWorkInCopy(moves, letter, stored);
+            requireNoWorkElsewhere(moves, letter, stored);
             if (count == STEP_RECORDS) {
                 flush(stored.offset());
             }

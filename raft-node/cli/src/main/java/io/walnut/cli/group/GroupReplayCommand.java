@@ -86,9 +86,8 @@ final class GroupReplayCommand extends LetterCommand {
                 .map(log -> new LogReplay(walnut, origins, log, target))
                 .toList());
         if (doubtful > 0) {
-            warn(
-                    "letters from before the upgrade to 0.6.0, or from a log that the group no longer reads, which could not be checked for a later seek: "
-                            + doubtful);
+            warn("letters from before the upgrade to 0.6.0 was finalized, which could not be checked for a later seek: "
+                    + doubtful);
         }
         if (unchecked > 0) {
             warn("letters that could not be compared with their records, which are gone or not readable: " + unchecked);
@@ -155,7 +154,7 @@ final class GroupReplayCommand extends LetterCommand {
                 checkMovesUnderOtherNames(letter, stored);
             } else {
                 checkMovesUnderOtherNames(letter, stored);
-                if (!moves.areStored() || moves.mayBeForgotten(letter, stored)) {
+                if (!moves.areStored() || moves.isOlderThanStoredMoves(letter, stored)) {
                     checkUnknownMoves();
                 }
             }
@@ -201,7 +200,7 @@ final class GroupReplayCommand extends LetterCommand {
             if (moves.wasMovedBackElsewhere(letter, stored)) {
                 requireEvenIfProcessed();
             }
-            requireNoWorkInCopy(moves, letter, stored);
+            requireNoWorkElsewhere(moves, letter, stored);
             if (!evenIfProcessed && moves.mayHaveHiddenMove(letter, stored)) {
                 throw new BadLetterException(
                         "the group may have processed that record since, in a log that you may not see or that is deleted",

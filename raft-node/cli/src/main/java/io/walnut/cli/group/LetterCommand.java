@@ -207,15 +207,29 @@ abstract class LetterCommand extends ClientCommand {
             }
         }
 
-        final void requireNoWorkInCopy(GroupMoves moves, DeadLetter letter, StoredRecord stored)
+        final void requireNoWorkElsewhere(GroupMoves moves, DeadLetter letter, StoredRecord stored)
                 throws BadLetterException {
-            if (!evenIfProcessed && moves.hasWorkedInCopy(letter, stored)) {
-                throw new BadLetterException(
-                        "the group may have processed that record in a restored copy of log '" + letter.log()
-                                + "', or in its original, which may be deleted",
-                        "if it has not, add --even-if-processed. That decides for all such letters, unless --before-time limits them",
-                        "processed");
+            if (evenIfProcessed) {
+                return;
             }
+            if (moves.hasWorkedInCopy(letter, stored)) {
+                throw mayHaveProcessed("in a restored copy of log '" + letter.log()
+                        + "', or in its original, which may be deleted or purged");
+            }
+            if (moves.mayHaveProcessedBeforeRemoval(letter, stored)) {
+                throw mayHaveProcessed("in a log that has been purged since, or from which the group has been removed");
+            }
+            if (moves.mayBeEvicted(letter, stored)) {
+                throw mayHaveProcessed(
+                        "in a log that it no longer reads; too many cursors have been removed since that letter to tell");
+            }
+        }
+
+        private static BadLetterException mayHaveProcessed(String where) {
+            return new BadLetterException(
+                    "the group may have processed that record " + where,
+                    "if it has not, add --even-if-processed. That decides for all such letters, unless --before-time limits them",
+                    "processed");
         }
 
         /** Returns whether a letter takes the place of the earlier ones of its record. */

@@ -15,10 +15,11 @@ import java.util.stream.Collectors;
 
 /**
  * Tells which other logs of a group can have the record of a dead letter: hidden, deleted, renamed and restored ones. A purged log leaves no
- * trace, so any log can have it unless the letter's own log is known.
+ * name, so any log can have it unless the letter's own log is known.
  */
 final class OtherLogs {
-    static final OtherLogs UNKNOWN = new OtherLogs(UnseenMoves.getDefaultInstance());
+    static final OtherLogs UNKNOWN = new OtherLogs(
+            UnseenMoves.newBuilder().setRemovedSinceMs(Long.MAX_VALUE).build());
 
     private final UnseenMoves answer;
     private final Map<String, List<DeletedLog>> deletedByName;
@@ -50,6 +51,10 @@ final class OtherLogs {
                 .mapToLong(DeletedLog::getMovedMs)
                 .max()
                 .orElse(0);
+    }
+
+    RemovedPositions removed() {
+        return new RemovedPositions(answer);
     }
 
     /** Returns whether the group has worked in a copy or in the original of the log that now has the name in a letter. */

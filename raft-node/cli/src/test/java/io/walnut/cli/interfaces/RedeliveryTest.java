@@ -34,6 +34,7 @@ import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -330,6 +331,10 @@ class RedeliveryTest {
                 assertThat(ports.run("", command).err()).as(then).contains("may have processed that record");
             }
         }
+        purge("twinned.copy");
+        for (String command : commands) {
+            assertThat(ports.run("", command).err()).contains("may have processed that record");
+        }
     }
 
     @Test
@@ -342,6 +347,8 @@ class RedeliveryTest {
         ports.cli("", command + " --dry-run");
 
         ports.cli("", "group seek replica end --log model");
+        assertThat(ports.run("", command).err()).contains("may have processed that record");
+        purge("model");
         assertThat(ports.run("", command).err()).contains("may have processed that record");
     }
 
@@ -401,6 +408,82 @@ class RedeliveryTest {
         assertThat(ports.run("", redeliver(name)).err().contains("may have processed that record"))
                 .isEqualTo(processed);
         assertThat(walnut.queue(name, name).describe().depth()).isEqualTo(processed ? 0 : 1);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aQueueThatIsRemovedFromACopyCountsIfItHasWorkedThere(boolean worked, @TempDir Path backups) throws Exception {
+        String name = "left-" + worked;
+        JobQueue queue = queueWithTimer(name, "poison");
+        ports.cli("", "backup create " + backups);
+        ports.cli("", "backup restore-log " + backups + " " + name + " --as " + name + ".copy");
+        rejectOne(queue, name + ".dead");
+        if (worked) {
+            JobQueue copy = walnut.queue(name + ".copy", name);
+            copy.ack(copy.take(1, Duration.ofSeconds(10)).getFirst());
+        }
+        ports.cli("", "queue rm " + name + ".copy " + name);
+
+        assertThat(ports.run("", redeliver(name)).err().contains("may have processed that record in a restored copy"))
+                .isEqualTo(worked);
+        assertThat(queue.describe().depth()).isEqualTo(worked ? 1 : 2);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aReplayKnowsOfASeekAfterItsGroupIsRemoved(boolean purged) throws Exception {
+        String name = "disbanded-" + purged;
+        create(name, LogSettings.KEEP_ALL, "first", "second");
+        awaitLaterTime();
+        failAll(name);
+        ports.cli("", "group seek " + name + " 1");
+        walnut.groups().delete(name);
+        if (purged) {
+            purge(name);
+        }
+        walnut.createLog(name + ".retries");
+        String replay = "group replay " + name + " " + name + ".dead --to " + name + ".retries";
+
+        assertThat(ports.run("", replay).err()).contains("offset 1", "from which the group has been removed");
+        assertThat(values(name + ".retries")).containsExactly("first");
+        ports.cli("", replay + " --even-if-processed");
+        assertThat(values(name + ".retries")).containsExactly("first", "second");
+    }
+
+    @Test
+    void aLetterNeedsADecisionIfTheLostPositionOfItsGroupMayHaveBeenEvicted() throws Exception {
+        for (String name : List.of("evicted", "staying")) {
+            create(name, LogSettings.KEEP_ALL, "poison");
+            awaitLaterTime();
+            failAll(name);
+        }
+        walnut.groups().delete("evicted");
+        String replay = "group replay evicted evicted.dead --to staying --dry-run";
+        ports.cli("", replay);
+
+        for (int round = 0; round < 100; round++) {
+            create("churn", LogSettings.KEEP_ALL, "any");
+            var log = walnut.describe("churn");
+            walnut.appendAll(
+                    List.of(),
+                    IntStream.range(0, 100)
+                            .mapToObj(number -> CursorMove.of(log, "reader-" + number, 0, 1))
+                            .toArray(CursorMove[]::new));
+            purge("churn");
+        }
+        assertThat(ports.run("", replay).err()).contains("too many cursors have been removed");
+        ports.cli("", redeliver("staying"));
+    }
+
+    private void purge(String log) {
+        walnut.delete(log);
+        walnut.purge(walnut.listDeleted(log).getFirst());
+    }
+
+    /** A letter from the same millisecond as the start of its group counts as older. */
+    private static void awaitLaterTime() {
+        Instant now = Instant.now();
+        await(() -> Instant.now().isAfter(now.plusMillis(1)));
     }
 
     /** The timer keeps the cursor of the queue at 0. */
@@ -468,17 +551,16 @@ class RedeliveryTest {
     }
 
     @Test
-    void aNewLogOfTheNameDoesNotSilenceTheWarningOfAReplay() throws Exception {
+    void aNewLogOfTheNameDoesNotHideTheSeekInItsPredecessor() throws Exception {
         create("reborn", LogSettings.KEEP_ALL, "poison");
         failAll("reborn");
-        walnut.delete("reborn");
-        walnut.purge(walnut.listDeleted("reborn").getFirst());
-        Instant written = records("reborn.dead").getFirst().timestamp();
-        await(() -> Instant.now().isAfter(written.plusMillis(1)));
+        ports.cli("", "group seek reborn 0");
+        purge("reborn");
+        awaitLaterTime();
         walnut.createLog("reborn");
         walnut.commitCursor("reborn", "reborn", 0);
-        assertThat(ports.run("", "group replay reborn reborn.dead").err())
-                .contains("could not be checked for a later seek: 1");
+        assertThat(ports.run("", "group replay reborn reborn.dead").err()).contains("may have processed that record");
+        assertThat(values("reborn")).isEmpty();
     }
 
     @Test
@@ -958,7 +1040,7 @@ class RedeliveryTest {
     }
 
     @Test
-    void aReplayKnowsOfASeekInADeletedLogAndWarnsAfterItsPurge() throws Exception {
+    void aReplayKnowsOfASeekInADeletedLogAlsoAfterItsPurge() throws Exception {
         create("dropped", LogSettings.KEEP_ALL, "poison");
         failAll("dropped");
         ports.cli("", "group seek dropped 0");
@@ -969,7 +1051,8 @@ class RedeliveryTest {
         assertThat(values("dropped.retries")).isEmpty();
 
         walnut.purge(walnut.listDeleted("dropped").getFirst());
-        assertThat(ports.run("", replay).err()).contains("could not be checked for a later seek: 1");
+        assertThat(ports.run("", replay).err()).contains("may have processed that record");
+        assertThat(values("dropped.retries")).isEmpty();
     }
 
     @Test

@@ -13,6 +13,10 @@ public record LogAncestry(long logId, long storedCreatedMs, Map<Long, Long> shar
         sharedEnds = Map.copyOf(sharedEnds);
     }
 
+    public boolean isCopy() {
+        return !sharedEnds.isEmpty();
+    }
+
     /** Returns the offset below which the log has the records of the log with an id. */
     public long sharedEnd(long otherId) {
         return otherId == logId ? Long.MAX_VALUE : sharedEnds.getOrDefault(otherId, 0L);

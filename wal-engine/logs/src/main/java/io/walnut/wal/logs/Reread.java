@@ -20,6 +20,11 @@ public record Reread(long offset, long timeMs, boolean assumed) {
         this(offset, timeMs, false);
     }
 
+    /** Returns this one with the time that readers see. */
+    public Reread visible(Rewinds rewinds) {
+        return new Reread(offset, rewinds.visible(timeMs), assumed);
+    }
+
     /**
      * Returns this one with those earlier ones that it does not cover, the assumed ones first. It covers only those of its own kind. If they
      * are too many, the nearest two become one that covers both.

@@ -12,6 +12,7 @@ import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.OpenTransaction;
 import io.walnut.wal.logs.ProducerEpoch;
+import io.walnut.wal.logs.RemovedCursors;
 import io.walnut.wal.logs.Rewinds;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.TopicState;
@@ -135,7 +136,8 @@ public final class Image {
             byte[] keys,
             SortedMap<String, String> access,
             List<BackupMark> backups,
-            SortedMap<Long, Long> formerNames) {}
+            SortedMap<Long, Long> formerNames,
+            RemovedCursors removedCursors) {}
 
     /** @param log a copy without pending removals, or null if the log has been deleted */
     record Entry(long id, @Nullable LogState log) {}
@@ -218,6 +220,9 @@ public final class Image {
                 out.writeLong(name.getKey());
                 putVarint(out, name.getValue());
             }
+        }
+        if (version > StateVersion.REDELIVERIES) {
+            ImageRemovedCursors.write(out, tables.removedCursors);
         }
         out.flush(); // the checksum only includes bytes that have left the buffer
         out.writeInt((int) crc.getValue());

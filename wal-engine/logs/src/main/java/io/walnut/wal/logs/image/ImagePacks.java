@@ -34,14 +34,16 @@ public final class ImagePacks {
     /** Returns all packs of an image, oldest first, including the unused ones that wait for their deletion. Loads no logs into the heap. */
     public static List<PackUsage> read(InputStream image) throws IOException, MalformedException {
         List<PackTable.Saved> found = new ArrayList<>();
-        var _ = ImageReader.read(image, _ -> {}, found::add, _ -> {}, _ -> {}, _ -> {}, (_, _) -> {}, (_, _) -> {});
+        var _ = ImageReader.read(
+                image, _ -> {}, found::add, _ -> {}, _ -> {}, _ -> {}, (_, _) -> {}, _ -> {}, (_, _) -> {});
         return found.isEmpty() ? List.of() : found.getFirst().packs();
     }
 
     /** Returns the marks of backups in an image. Loads no logs into the heap. */
     public static List<BackupMark> backupMarks(InputStream image) throws IOException, MalformedException {
         List<BackupMark> marks = new ArrayList<>();
-        var _ = ImageReader.read(image, _ -> {}, _ -> {}, _ -> {}, _ -> {}, marks::add, (_, _) -> {}, (_, _) -> {});
+        var _ = ImageReader.read(
+                image, _ -> {}, _ -> {}, _ -> {}, _ -> {}, marks::add, (_, _) -> {}, _ -> {}, (_, _) -> {});
         return marks;
     }
 

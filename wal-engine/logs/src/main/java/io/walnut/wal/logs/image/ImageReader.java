@@ -21,6 +21,7 @@ import io.walnut.wal.logs.NewerImageException;
 import io.walnut.wal.logs.OpenTransaction;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.RecordTimes;
+import io.walnut.wal.logs.RemovedCursors;
 import io.walnut.wal.logs.Rewinds;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.TransactionInfo;
@@ -86,6 +87,7 @@ public final class ImageReader {
             Consumer<Map<String, String>> access,
             Consumer<BackupMark> backups,
             BiConsumer<Long, Long> formerNames,
+            Consumer<RemovedCursors> removedCursors,
             Taker logs)
             throws IOException, MalformedException {
         ImageInput in = new ImageInput(source);
@@ -119,6 +121,9 @@ public final class ImageReader {
             }
             for (long left = version > StateVersion.KEY_VERSIONS ? in.varint() : 0; left != 0; left--) {
                 formerNames.accept(in.i64(), in.varint());
+            }
+            if (version > StateVersion.REDELIVERIES) {
+                removedCursors.accept(ImageRemovedCursors.read(in));
             }
             int computed = in.checksum();
             int stored = in.i32();

@@ -78,10 +78,12 @@ final class TaggedFields {
                                     TaggedFields::writeRereads,
                                     TaggedFields::readRereads),
                             new Field(
-                                    70,
-                                    LogState::hasStoredOrigin,
-                                    TaggedFields::writeOrigin,
-                                    TaggedFields::readOrigin)))
+                                    70, LogState::hasStoredOrigin, TaggedFields::writeOrigin, TaggedFields::readOrigin),
+                            new Field(
+                                    71,
+                                    log -> !log.unusedCopies().isEmpty(),
+                                    TaggedFields::writeUnusedCopies,
+                                    TaggedFields::readUnusedCopies)))
             .sorted(Comparator.comparingInt(Field::tag))
             .toList();
 
@@ -274,23 +276,54 @@ final class TaggedFields {
         putVarint(out, rereads.size());
         for (Map.Entry<String, Reread> reread : rereads) {
             putText(out, reread.getKey());
-            putVarint(out, reread.getValue().offset());
-            putVarint(out, reread.getValue().timeMs());
-            putVarint(out, reread.getValue().assumed() ? 1 : 0);
+            writeReread(out, reread.getValue());
         }
+    }
+
+    static void writeReread(DataOutputStream out, Reread reread) throws IOException {
+        putVarint(out, reread.offset());
+        putVarint(out, reread.timeMs());
+        putVarint(out, reread.assumed() ? 1 : 0);
+    }
+
+    static Reread readReread(ImageInput in) throws IOException, MalformedException {
+        return new Reread(in.varint(), in.varint(), in.varint() != 0);
     }
 
     private static void readRereads(ImageInput in, LogState log) throws IOException, MalformedException {
         Map<String, CursorState> known = log.cursors();
         for (long left = in.varint(); left != 0; left--) {
             String cursor = ImageQueues.text(in);
-            var reread = new Reread(in.varint(), in.varint(), in.varint() != 0);
+            Reread reread = readReread(in);
             if (!known.containsKey(cursor)) {
                 throw new MalformedException(
                         "image: log " + log.id + " has a reread for '" + cursor + "', expected one of its cursors");
             }
             log.withCursors(all -> {
                 all.addReread(cursor, reread);
+                return null;
+            });
+        }
+    }
+
+    private static void writeUnusedCopies(DataOutputStream out, LogState log) throws IOException {
+        List<String> cursors = log.unusedCopies();
+        putVarint(out, cursors.size());
+        for (String cursor : cursors) {
+            putText(out, cursor);
+        }
+    }
+
+    private static void readUnusedCopies(ImageInput in, LogState log) throws IOException, MalformedException {
+        Map<String, CursorState> known = log.cursors();
+        for (long left = in.varint(); left != 0; left--) {
+            String cursor = ImageQueues.text(in);
+            if (!known.containsKey(cursor)) {
+                throw new MalformedException(
+                        "image: log " + log.id + " has an unused copy '" + cursor + "', expected one of its cursors");
+            }
+            log.withCursors(all -> {
+                all.addUnusedCopy(cursor);
                 return null;
             });
         }

@@ -1,23 +1,23 @@
 package io.walnut.wal.logs.machine;
 
 import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.CursorSummary;
 import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.JobRange;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.QueueInfo;
+import io.walnut.wal.logs.RemovedCursors;
 import io.walnut.wal.logs.Reread;
 import io.walnut.wal.logs.archive.ArchivedRange;
 import io.walnut.wal.logs.archive.BatchSummary;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.state.CursorState;
-import io.walnut.wal.logs.state.JobQueue;
 import io.walnut.wal.logs.state.LogState;
 import io.walnut.wal.logs.state.LogsById;
 import java.io.UncheckedIOException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.function.Supplier;
 import java.util.stream.LongStream;
 
@@ -31,6 +31,7 @@ public final class Backlogs {
     private final Batches batches;
     private final Retention retention;
     private final Queues queues;
+    private final RemovedCursorTable removed;
 
     /**
      * The records of a log from an offset on, without those that were trimmed, compacted or aborted.
@@ -55,7 +56,8 @@ public final class Backlogs {
             Logs logs,
             Batches batches,
             Retention retention,
-            Queues queues) {
+            Queues queues,
+            RemovedCursorTable removed) {
         this.clock = clock;
         this.byId = byId;
         this.heapUsage = heapUsage;
@@ -64,6 +66,7 @@ public final class Backlogs {
         this.batches = batches;
         this.retention = retention;
         this.queues = queues;
+        this.removed = removed;
     }
 
     /** Returns the ids of the logs that may have cursors. Holds no lock between two of them. */
@@ -91,32 +94,26 @@ public final class Backlogs {
             return List.of();
         }
         return log.withCursors(cursors -> cursors.rereads().getOrDefault(cursor, List.of())).stream()
-                .map(stored -> new Reread(stored.offset(), clock.rewinds().visible(stored.timeMs()), stored.assumed()))
+                .map(stored -> stored.visible(clock.rewinds()))
                 .toList();
     }
 
-    /**
-     * Returns the offset below which a cursor or queue has got the records of a log, which may be a deleted one. Empty if there is no such
-     * cursor.
-     */
-    public OptionalLong reached(long logId, String cursor) {
-        LogState log = byId.stored(logId);
-        if (log == null || !log.hasExtras()) {
-            return OptionalLong.empty();
-        }
-        return log.withCursors(cursors -> {
-            CursorState state = cursors.all().get(cursor);
-            JobQueue queue = cursors.queues().get(cursor);
-            return state == null
-                    ? OptionalLong.empty()
-                    : OptionalLong.of(queue == null ? state.offset() : queue.nextOffset());
-        });
+    /** Returns the summary of a cursor or queue, with the times that readers see. The log may be a deleted one. */
+    public Optional<CursorSummary> summarize(long logId, String cursor) {
+        return Optional.ofNullable(byId.stored(logId))
+                .flatMap(log -> log.summarize(cursor))
+                .map(stored -> stored.visible(clock.rewinds()));
+    }
+
+    /** Returns what is known about the removed cursors and queues of a name, with the times that readers see. */
+    public RemovedCursors removed(String cursor) {
+        return removed.of(cursor);
     }
 
     /** Returns whether a restore has copied a cursor or queue, and nothing has used it since. The log may be a deleted one. */
     public boolean isUnusedCopy(long logId, String cursor) {
         LogState log = byId.stored(logId);
-        return log != null && CursorCommands.isUnusedCopy(clock, log, cursor);
+        return log != null && log.isUnusedCopy(cursor);
     }
 
     /** Returns the state of a queue, or empty if the cursor is not a queue. */

@@ -22,7 +22,7 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /** Moves and leases the cursors of logs. Used by the applying thread. */
-record CursorCommands(AppliedPosition applied, StateClock clock, LogsById byId) {
+record CursorCommands(AppliedPosition applied, StateClock clock, LogsById byId, RemovedCursorTable removed) {
     /** Notes a {@link Reread} if a cursor that was {@code before}, or did not exist, has begun anew at an offset. */
     void moved(LogState log, String cursor, @Nullable CursorState before, long offset) {
         if (offset != Command.NO_CURSOR && (before == null || offset < before.offset())) {
@@ -49,38 +49,30 @@ record CursorCommands(AppliedPosition applied, StateClock clock, LogsById byId) 
         log.cursors().keySet().forEach(cursor -> reread(log, cursor, 0));
     }
 
-    /** Like {@link #rereadAll}, but does not let a cursor that has been used pass for an {@linkplain #isUnusedCopy unused copy}. */
-    void undeleted(LogState log) {
-        List<String> used = log.cursors().keySet().stream()
-                .filter(cursor -> !isUnusedCopy(clock, log, cursor))
-                .toList();
+    /** Notes that a restore has copied the cursors and queues of a log, and that none of them has been used in the copy. */
+    void restored(LogState log) {
         rereadAll(log);
-        used.forEach(cursor -> used(log, cursor));
-    }
-
-    /** Notes the first use of a cursor that a restore has copied. A queue can finish jobs without moving its cursor. */
-    void used(LogState log, String cursor) {
-        if (isUnusedCopy(clock, log, cursor)) {
+        if (applied.version() >= StateVersion.REDELIVERIES) {
             log.withCursors(cursors -> {
-                cursors.touch(cursor, clock.rewinds().visible(clock.lastTimestampMs()));
+                cursors.all().keySet().forEach(cursors::addUnusedCopy);
                 return null;
             });
         }
     }
 
-    /** Returns whether a cursor of a restored log has not moved since its known rereads. A restore is one from version 6 of the state on. */
-    static boolean isUnusedCopy(StateClock clock, LogState log, String cursor) {
-        return log.hasStoredOrigin()
-                && log.withCursors(cursors -> {
-                    CursorState state = cursors.all().get(cursor);
-                    return state != null
-                            && cursors.rereads().getOrDefault(cursor, List.of()).stream()
-                                            .filter(reread -> !reread.assumed())
-                                            .mapToLong(reread -> clock.rewinds().visible(reread.timeMs()))
-                                            .min()
-                                            .orElse(Long.MIN_VALUE)
-                                    > state.movedMs();
-                });
+    /** Notes the use of a queue, which can finish jobs without moving its cursor. */
+    static void used(LogState log, String queue) {
+        log.withCursors(cursors -> {
+            cursors.markUsed(queue);
+            return null;
+        });
+    }
+
+    /** Call this before a cursor is set to an offset, or removed. */
+    void beforeMove(LogState log, String cursor, long offset) {
+        if (offset == Command.NO_CURSOR) {
+            removed.add(log, cursor);
+        }
     }
 
     /** Notes that a cursor or queue may have read the records from an offset on again. */
@@ -113,12 +105,12 @@ record CursorCommands(AppliedPosition applied, StateClock clock, LogsById byId) 
         for (CursorMove move : moves) {
             LogState log = Objects.requireNonNull(byId.forChange(move.logId()));
             CursorState before = find(log, move.cursor());
+            beforeMove(log, move.cursor(), move.offset());
             log.withCursors(cursors -> {
                 cursors.move(move, timestampMs);
                 return null;
             });
             moved(log, move.cursor(), before, move.offset());
-            used(log, move.cursor());
         }
         return null;
     }

@@ -22,6 +22,7 @@ record DeleteCommands(
         ReturnedLogs returned,
         TopicCommands topicCommands,
         DeletedLogs deletedLogs,
+        RemovedCursorTable removedCursors,
         TrimCommands trims) {
     Result deleteAlone(LogState log) {
         return topicCommands.refuseDeletion(log).orElseGet(() -> {
@@ -34,6 +35,7 @@ record DeleteCommands(
 
     Result delete(LogState log) {
         Result result = Results.done(log);
+        removedCursors.addAll(log);
         catalog.byName.remove(log);
         log.setTopic(TopicState.SINGLE);
         if (applied.version() >= StateVersion.DELETED_LOGS && !log.archived().isEmpty()) {
@@ -88,6 +90,7 @@ record DeleteCommands(
             Deletion deletion = deletedLogs.deletionOf(id);
             if (deletion != null && clock.rewinds().visible(deletion.timestampMs()) <= purge.deletedUpToMs()) {
                 noteFormerNames(deletion);
+                DeletedLogs.byNumber(deletedLogs.logsOf(deletion.id())).forEach(removedCursors::addAll);
                 List<LogState> all = deletedLogs.take(deletion);
                 result = Results.done(all.getFirst());
                 all.forEach(this::discard);

@@ -88,6 +88,7 @@ record LogCommands(
             return refused;
         }
         CursorState before = log.cursors().get(cursor);
+        cursorCommands.beforeMove(log, cursor, offset);
         if (!log.commitCursor(cursor, offset)) {
             return CursorCommands.tooMany(log);
         }

@@ -84,7 +84,8 @@ public final class LogStateMachine {
     final TransactionTable transactionTable = new TransactionTable(applied, clock, catalog, index);
     final KeyState keyState = new KeyState(applied, clock, catalog, topicTable);
     final ReturnedLogs returned = new ReturnedLogs(applied, clock, transactionTable);
-    private final CursorCommands cursorCommands = new CursorCommands(applied, clock, byId);
+    private final RemovedCursorTable removedCursors = new RemovedCursorTable(applied, clock);
+    private final CursorCommands cursorCommands = new CursorCommands(applied, clock, byId, removedCursors);
     private final QueueCommands queueCommands = new QueueCommands(byId, cursorCommands, this::queueConfigured);
     private final TopicCommands topicCommands = new TopicCommands(
             applied, clock, catalog, topicTable, transactionTable, keyState, cursorCommands, queueCommands);
@@ -94,7 +95,17 @@ public final class LogStateMachine {
     private final DeletedLogs deletedLogs = new DeletedLogs(clock, catalog, index, returned, archive);
     private final TrimCommands trims = new TrimCommands(applied, clock, byId, index, keyState, topicCommands, archive);
     private final DeleteCommands deletes = new DeleteCommands(
-            applied, clock, listeners, catalog, topicTable, keyState, returned, topicCommands, deletedLogs, trims);
+            applied,
+            clock,
+            listeners,
+            catalog,
+            topicTable,
+            keyState,
+            returned,
+            topicCommands,
+            deletedLogs,
+            removedCursors,
+            trims);
     private final Publishing publishing =
             new Publishing(applied, catalog, topicTable, keyState, returned, topicCommands, deletes);
     private final Undeletes undeletes = new Undeletes(
@@ -134,7 +145,7 @@ public final class LogStateMachine {
     private final Compactions compactions = new Compactions(clock, byId, schedules, index, logs, batches, transactions);
     private final Queues queues = new Queues(clock, byId, schedules, this::heapUsage);
     private final Backlogs backlogs =
-            new Backlogs(clock, byId, this::heapUsage, archive, logs, batches, retention, queues);
+            new Backlogs(clock, byId, this::heapUsage, archive, logs, batches, retention, queues, removedCursors);
 
     private final Violations violations = new Violations(LogStateMachine::report);
 
@@ -364,6 +375,7 @@ public final class LogStateMachine {
         applied.setVersion(Math.max(version(), (int) to));
         if (!hadRereads && version() >= StateVersion.REDELIVERIES) {
             cursorCommands.assumeRereads();
+            removedCursors.switched();
             restores.storeOrigins();
         }
         return Result.applied();
@@ -521,7 +533,8 @@ public final class LogStateMachine {
                 keyState.encode(),
                 access.startingWith(""),
                 backups.all(),
-                keyState.formerNames.save());
+                keyState.formerNames.save(),
+                removedCursors.save());
         return images.capture(byId, header, pinned, batches().neededLsn(), tables);
     }
 
@@ -550,6 +563,7 @@ public final class LogStateMachine {
                 state.access::change,
                 state.backups::add,
                 state.keyState.formerNames::restore,
+                state.removedCursors::restore,
                 (id, log) -> {
                     inImage.add(id);
                     state.restore(log);

@@ -17,7 +17,6 @@ import io.walnut.wal.logs.state.Deletion;
 import io.walnut.wal.logs.state.LogOrigin;
 import io.walnut.wal.logs.state.LogState;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -157,7 +156,7 @@ public final class Logs implements LogSeries.Logs {
      */
     public long returnedEnd(long logId) {
         LogState log = catalog.byId.stored(logId);
-        return log == null ? 0 : Math.max(log.returnOffset(), log.origin().endOffset());
+        return log == null ? 0 : log.returnedEnd();
     }
 
     /** Describes the records that a log has got from a backup. */
@@ -187,11 +186,7 @@ public final class Logs implements LogSeries.Logs {
     }
 
     public Optional<LogAncestry> ancestry(long logId) {
-        return Optional.ofNullable(catalog.byId.stored(logId)).map(log -> {
-            Map<Long, Long> ends = new HashMap<>();
-            log.origin().sources().forEach(source -> ends.put(source.logId(), source.sharedEnd()));
-            return new LogAncestry(logId, log.createdMs(), ends);
-        });
+        return Optional.ofNullable(catalog.byId.stored(logId)).map(LogState::ancestry);
     }
 
     /** Returns the offset below which two logs have the same records, or {@code Long.MAX_VALUE} if they are one log. */

@@ -168,7 +168,7 @@ final class QueueCommands {
                 cursorCommands.reread(changed, reset.queue(), next);
             }
             queue.reset(next, unfinished);
-            cursorCommands.used(changed, reset.queue());
+            CursorCommands.used(changed, reset.queue());
         });
     }
 
@@ -203,7 +203,7 @@ final class QueueCommands {
                 });
             } else {
                 Result _ = change(each.logId(), each.queue(), nowMs, (_, queue) -> queue.settle(each, nowMs));
-                cursorCommands.used(Objects.requireNonNull(byId.get(each.logId())), each.queue());
+                CursorCommands.used(Objects.requireNonNull(byId.get(each.logId())), each.queue());
             }
         }
         return null;

@@ -115,7 +115,7 @@ record RestoreCommands(
                         if (applied.version() >= StateVersion.RETURNED_LOCKS) {
                             QueueCommands.excuseLocks(log);
                         }
-                        cursorCommands.rereadAll(log);
+                        cursorCommands.restored(log);
                         log.setKeyScopes(Stream.concat(log.keyScopes().stream(), Stream.of(logs.getFirst().id))
                                 .toList());
                     }

@@ -13,7 +13,9 @@ import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -28,12 +30,15 @@ public final class Cursors {
     /** The usual heap of the rereads of a cursor, which has one or two. */
     private static final int REREAD_BYTES = 112;
 
+    private static final int UNUSED_COPY_BYTES = 40;
+
     /** The most heap that a range of redeliveries takes. */
     private static final int RANGE_BYTES = 16;
 
     private final TreeMap<String, CursorState> byName = new TreeMap<>();
     private Map<String, JobQueue> queues = Map.of(); // most logs have none
     private Map<String, List<Reread>> rereads = Map.of();
+    private Set<String> unusedCopies = Set.of();
     private long heapBytes;
 
     /** Why a cursor was not changed. */
@@ -71,6 +76,25 @@ public final class Cursors {
         if (rereads.containsKey(cursor)) {
             rereads.remove(cursor);
         }
+        markUsed(cursor);
+    }
+
+    /** Returns the cursors that a restore has copied, and that nothing has used since, sorted by name. */
+    public Set<String> unusedCopies() {
+        return unusedCopies;
+    }
+
+    public void addUnusedCopy(String cursor) {
+        if (unusedCopies.isEmpty()) {
+            unusedCopies = new TreeSet<>();
+        }
+        unusedCopies.add(storedName(cursor));
+    }
+
+    public void markUsed(String cursor) {
+        if (unusedCopies.contains(cursor)) {
+            unusedCopies.remove(cursor);
+        }
     }
 
     /** Returns the rereads of each cursor that has some. */
@@ -78,9 +102,10 @@ public final class Cursors {
         return rereads;
     }
 
-    /** Forgets the redeliveries and the rereads, which an older state cannot store. */
+    /** Forgets the redeliveries, the rereads and the unused copies, which an older state cannot store. */
     void dropRedeliveries() {
         rereads = Map.of();
+        unusedCopies = Set.of();
         List.copyOf(byName.keySet())
                 .forEach(name -> put(
                         name,
@@ -119,11 +144,6 @@ public final class Cursors {
         if (offset != get(name).offset()) {
             put(name, get(name).moved(offset, nowMs));
         }
-    }
-
-    /** Counts a cursor as moved at a time, although it keeps its offset. */
-    public void touch(String name, long nowMs) {
-        put(name, get(name).moved(get(name).offset(), nowMs));
     }
 
     /** Changes all queues in a way that does not count as progress of their consumers. */
@@ -165,7 +185,7 @@ public final class Cursors {
 
     /** Returns an estimate of the heap that the cursors take, without the jobs of queues. */
     long heapBytes() {
-        long bytes = heapBytes + (long) REREAD_BYTES * rereads.size();
+        long bytes = heapBytes + (long) REREAD_BYTES * rereads.size() + (long) UNUSED_COPY_BYTES * unusedCopies.size();
         for (JobQueue queue : queues.values()) {
             bytes += queue.heapBytes();
         }
@@ -232,6 +252,7 @@ public final class Cursors {
             CursorState moved = get(move.cursor()).moved(move.offset(), nowMs);
             boolean byOwner = move.leaseEpoch() != Command.NO_EPOCH;
             put(move.cursor(), byOwner ? moved : moved.withRedeliveries(OffsetRanges.NONE, nowMs));
+            markUsed(move.cursor());
         }
     }
 
@@ -272,6 +293,7 @@ public final class Cursors {
         OffsetRanges before = cursor.redeliveries();
         OffsetRanges rest = before.within(0, finished.from()).union(before.within(finished.to(), Long.MAX_VALUE));
         put(finished.queue(), cursor.withRedeliveries(rest, nowMs));
+        markUsed(finished.queue());
     }
 
     /** Returns why a lease cannot be taken, extended or ended, or null if it can. */
@@ -327,6 +349,7 @@ public final class Cursors {
             bytes += heapBytes(cursor.getKey(), cursor.getValue());
         }
         violations.check(byName.keySet().containsAll(rereads.keySet()), "a reread belongs to a cursor");
+        violations.check(byName.keySet().containsAll(unusedCopies), "an unused copy is a cursor");
         violations.checkWithin(byName.size(), 0, MAX, "a log keeps its limit of cursors");
         violations.checkEqual(heapBytes, bytes, "the heap of cursors is counted");
         queues.forEach((name, queue) -> {

@@ -2,10 +2,13 @@ package io.walnut.wal.logs.state;
 
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.Boundaries;
+import io.walnut.wal.logs.CursorSummary;
 import io.walnut.wal.logs.KeyMetadata;
 import io.walnut.wal.logs.LiveOffsets;
+import io.walnut.wal.logs.LogAncestry;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.LogSettings;
@@ -35,9 +38,11 @@ import io.walnut.wal.logs.index.FiledBatches;
 import io.walnut.wal.logs.index.IndexFiles;
 import io.walnut.wal.logs.index.LogBatches;
 import java.nio.charset.StandardCharsets;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -106,6 +111,7 @@ public final class LogState extends BatchIndex {
             Extras own = new Extras();
             cursors.all().forEach(own.cursors::put);
             cursors.rereads().forEach((name, all) -> all.forEach(reread -> own.cursors.addReread(name, reread)));
+            cursors.unusedCopies().forEach(own.cursors::addUnusedCopy);
             cursors.queues().forEach((name, queue) -> own.cursors.addQueue(name, queue.copy()));
             own.settings = settings;
             own.policy = policy;
@@ -194,6 +200,44 @@ public final class LogState extends BatchIndex {
         return extras == null || extras.cursors.rereads().isEmpty()
                 ? Map.of()
                 : new TreeMap<>(extras.cursors.rereads());
+    }
+
+    /** Returns the cursors and queues that a restore has copied, and that nothing has used since, sorted by name. */
+    public synchronized List<String> unusedCopies() {
+        return extras == null ? List.of() : List.copyOf(extras.cursors.unusedCopies());
+    }
+
+    public synchronized boolean isUnusedCopy(String cursor) {
+        return extras != null && extras.cursors.unusedCopies().contains(cursor);
+    }
+
+    /** Returns the summary of a cursor or queue, with stored times, or empty if there is none of that name. */
+    public synchronized Optional<CursorSummary> summarize(String cursor) {
+        Cursors own = extras == null ? null : extras.cursors;
+        CursorState state = own == null ? null : own.all().get(cursor);
+        if (own == null || state == null) {
+            return Optional.empty();
+        }
+        JobQueue queue = own.queues().get(cursor);
+        return Optional.of(new CursorSummary(
+                ancestry(),
+                createdMs,
+                LogName.partitionNumber(name()),
+                endOffset(),
+                returnedEnd(),
+                queue == null ? state.offset() : queue.nextOffset(),
+                own.rereads().getOrDefault(cursor, List.of())));
+    }
+
+    public synchronized LogAncestry ancestry() {
+        Map<Long, Long> ends = new HashMap<>();
+        origin().sources().forEach(source -> ends.put(source.logId(), source.sharedEnd()));
+        return new LogAncestry(id, createdMs, ends);
+    }
+
+    /** Returns the end that this log had when it was last undeleted or restored, or 0. */
+    public synchronized long returnedEnd() {
+        return Math.max(returnOffset(), origin().endOffset());
     }
 
     /** Returns the queues, sorted by name. The caller must hold the monitor of this log while it uses them. */
@@ -1029,6 +1073,7 @@ public final class LogState extends BatchIndex {
             return false;
         }
         own.put(cursor, CursorState.at(offset));
+        own.markUsed(cursor);
         return true;
     }
 

@@ -468,6 +468,7 @@ class TransactionTableTest {
                                 + "000000" + "00" + "00" // the packs, the dropped pages and the keys
                                 + "01" + "00016b" + "000176" // the access table
                                 + "00" // the marks of backups
-                                + "00"); // the former names
+                                + "00" // the former names
+                                + "00000000"); // the removed cursors
     }
 }
