@@ -144,14 +144,11 @@ final class ContenderRun {
 
         private WarmUpCurve warmUp() throws Exception {
             var rule = new WarmUpRule(warmUpLimit());
-            List<WarmUpCurve.Step> steps = new ArrayList<>();
             ProcessorTime time;
             do {
                 time = round(options.seconds, cluster.pids(0));
-                steps.add(
-                        new WarmUpCurve.Step(time.elapsed(), rounds.removeLast().records(), time.compilers()));
-            } while (!rule.endsAfter(time));
-            return new WarmUpCurve(steps, rule.hasSettled());
+            } while (!rule.endsAfter(time, rounds.removeLast().records()));
+            return rule.curve();
         }
 
         private double warmUpLimit() {

@@ -7,8 +7,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class ProcessorTimeTest {
-    private static final ProcessorTime QUIET = new ProcessorTime(1, List.of(0.5, 1.5), 0.09, 0);
-    private static final ProcessorTime COMPILING = new ProcessorTime(1, List.of(0.5, 1.5), 0.11, 0);
+    private static final ProcessorTime QUIET = new ProcessorTime(10, List.of(0.5, 1.5), 0.09, 0);
+    private static final ProcessorTime COMPILING = new ProcessorTime(10, List.of(0.5, 1.5), 0.11, 0);
 
     @Test
     void nameOfATaskMayHaveSpacesAndParentheses() {
@@ -31,13 +31,22 @@ class ProcessorTimeTest {
 
     @Test
     void warmUpEndsAfterTwoQuietRoundsInARow() {
-        assertThat(Stream.of(QUIET, COMPILING, QUIET, QUIET).map(new WarmUpRule(60)::endsAfter))
+        var rule = new WarmUpRule(600);
+        assertThat(Stream.of(QUIET, COMPILING, QUIET, QUIET).map(round -> rule.endsAfter(round, 100)))
+                .containsExactly(false, false, false, true);
+    }
+
+    @Test
+    void warmUpGoesOnWhileTheRateRises() {
+        var rule = new WarmUpRule(600);
+        assertThat(Stream.of(100, 200, 300, 310).map(records -> rule.endsAfter(QUIET, records)))
                 .containsExactly(false, false, false, true);
     }
 
     @Test
     void warmUpEndsAtItsLimit() {
-        assertThat(Stream.of(COMPILING, COMPILING, COMPILING).map(new WarmUpRule(3)::endsAfter))
+        var rule = new WarmUpRule(30);
+        assertThat(Stream.of(COMPILING, COMPILING, COMPILING).map(round -> rule.endsAfter(round, 100)))
                 .containsExactly(false, false, true);
     }
 }

@@ -6,7 +6,7 @@ import java.util.stream.IntStream;
 /**
  * The rounds of a warm-up.
  *
- * @param settled whether it ended because the compilers had become quiet
+ * @param settled whether it ended because the load had settled, and not at its limit
  */
 record WarmUpCurve(List<Step> steps, boolean settled) {
     static final int INTERVAL_SECONDS = 10;
