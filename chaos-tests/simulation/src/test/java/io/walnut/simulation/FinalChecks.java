@@ -59,7 +59,7 @@ final class FinalChecks {
             // Data that belongs to no log, or to an internal one.
             "AccessTable",
             "FormerNames.ends",
-            "RemovedCursorTable.entries",
+            "RemovedCursorTable",
             "IdempotencyKeys",
             "Rewinds.steps",
             "LogsById.pages",

@@ -189,11 +189,13 @@ final class GroupService implements GroupServiceGrpc.AsyncService, BindableServi
                 .putAllSharedEnds(moves.sharedEnds())
                 .setRemovedSinceMs(moves.removed().sinceMs())
                 .setEvictedMs(moves.removed().evictedMs())
-                .setEvictedCopyMs(moves.removed().evictedCopyMs());
+                .setHiddenSharedEnd(moves.hiddenSharedEnd());
         moves.removed()
                 .positions()
                 .forEach(position -> message.addRemovedBuilder()
-                        .setLog(position.log())
+                        .setNameHash(position.cursor().logNameHash())
+                        .setHasReturned(position.cursor().returnedEnd() > 0)
+                        .setNamedMs(position.cursor().namedMs())
                         .setCreatedMs(position.cursor().createdMs())
                         .setRemovedMs(position.removedMs())
                         .setEndOffset(position.cursor().endOffset())

@@ -1,5 +1,6 @@
 package io.walnut.cli.group;
 
+import io.walnut.cli.group.OtherLogs.PossibleLog;
 import io.walnut.cli.log.RawDetails;
 import io.walnut.client.ConsumerGroups;
 import io.walnut.client.DeadLetter;
@@ -9,11 +10,14 @@ import io.walnut.client.Record;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
+import io.walnut.wal.logs.LogName;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -88,20 +92,56 @@ final class GroupMoves {
 
     /** Returns whether the group may have processed the record before it was removed from the letter's log, or that log was purged. */
     boolean mayHaveProcessedBeforeRemoval(DeadLetter letter, StoredRecord stored) {
-        return !readsLogOf(letter, stored) && otherLogs().removed().mayHaveProcessed(letter, stored.timestamp());
+        return !readsLogOf(letter, stored) && otherLogs().hasWorkInRemoved(letter, stored.timestamp());
     }
 
-    /** Returns whether the cluster may have evicted the group's position in the letter's log, in its original or in a copy. */
+    /** Returns whether the cluster may have evicted the group's position in the letter's log. */
     boolean mayBeEvicted(DeadLetter letter, StoredRecord stored) {
-        RemovedPositions removed = otherLogs().removed();
-        return removed.lackCopySince(stored.timestamp())
-                || (removed.lackOneSince(stored.timestamp())
-                        && (!readsLogOf(letter, stored) || isRestored(letter.log(), letter)));
+        return !readsLogOf(letter, stored) && otherLogs().mayBeEvicted(letter, stored.timestamp());
     }
 
-    /** Returns whether the group no longer reads the letter's log, and the cluster did not store moves yet when the letter was written. */
-    boolean isOlderThanStoredMoves(DeadLetter letter, StoredRecord stored) {
-        return !readsLogOf(letter, stored) && otherLogs().removed().beginAfter(stored.timestamp());
+    /** Returns whether the group may have been moved back over the record before the cluster began to store moves. */
+    boolean mayHaveUnknownMove(DeadLetter letter, StoredRecord stored) {
+        return !areStored
+                || rereads(letter.log(), letter, stored).anyMatch(ConsumerGroups.Reread::assumed)
+                || (!readsLogOf(letter, stored) && otherLogs().beginAfter(stored.timestamp()));
+    }
+
+    /**
+     * Returns what the letters of one record have in common besides their offset and content, even if their log is gone, renamed or copied.
+     * Empty if the name of the letter's log says it all. There are several values if the letter may be from several logs.
+     */
+    Set<String> identify(DeadLetter letter, StoredRecord stored) {
+        if (readsLogOf(letter, stored)
+                && !otherLogs().hasReturned(letter.log(), letter)
+                && !otherLogs().hasWorkInCopy(letter)) {
+            return Set.of();
+        }
+        int partition = LogName.partitionNumber(letter.log());
+        return possibleLogs(letter, stored)
+                .map(log -> log.createdMs() + (log.isShared() ? " " + partition : "/" + letter.log()))
+                .collect(Collectors.toSet());
+    }
+
+    /** Returns the logs that may be that of a letter, except for those about which the cluster tells nothing. */
+    private Stream<PossibleLog> possibleLogs(DeadLetter letter, StoredRecord stored) {
+        boolean reads = readsLogOf(letter, stored);
+        if (reads && !(otherLogs().hasReturned(letter.log(), letter) && mayHaveProcessed(letter, stored))) {
+            return Stream.of(shared(letter.log()));
+        }
+        return otherLogs()
+                .known(letter, stored.timestamp())
+                .map(Stream::of)
+                .orElseGet(() -> Stream.concat(
+                        otherLogs().possible(letter, stored.timestamp()),
+                        otherLogs().returned().stream()
+                                .filter(log ->
+                                        otherLogs().hasReturned(log, letter) && hasKnownMove(log, letter, stored))
+                                .map(this::shared)));
+    }
+
+    private PossibleLog shared(String log) {
+        return new PossibleLog(createdAt(log).toEpochMilli(), true);
     }
 
     private OtherLogs otherLogs() {
@@ -111,34 +151,41 @@ final class GroupMoves {
         return otherLogs;
     }
 
-    boolean areStored() {
-        return areStored;
-    }
-
     private boolean readsLogOf(DeadLetter letter, StoredRecord stored) {
         return isReadByGroup(letter.log()) && isFromCurrentLog(letter, stored);
     }
 
     /** Returns whether a log has the letter's record, or may have had it, because it is the letter's log under another name or a copy. */
     boolean mayHaveHeld(String log, DeadLetter letter, StoredRecord stored, Record record) {
-        boolean mayBeRenamed = isReadByGroup(log)
-                && !readsLogOf(letter, stored)
-                && otherLogs().canHaveHeld(log, letter, stored.timestamp());
-        if (!mayBeLogOf(log, letter, stored)
-                || (isOtherPartition(log, letter) && !mayBeRenamed && !isRestored(log, letter))) {
+        if (!mayBeLogOf(log, letter, stored)) {
+            return false;
+        }
+        boolean mayBeRenamed = !readsLogOf(letter, stored) && mayBeFormerLog(log, letter, stored);
+        if (isOtherPartition(log, letter) && !mayBeRenamed && !isRestored(log, letter)) {
             return false;
         }
         return hasRecord(log, letter.offset(), record)
                 .orElseGet(() -> mayBeRenamed || isCopyOrOriginal(log, letter, stored));
     }
 
-    /** A copy keeps the time of creation. */
+    /** For a letter whose log the group no longer reads. A copy keeps the time of creation. */
+    private boolean mayBeFormerLog(String log, DeadLetter letter, StoredRecord stored) {
+        return otherLogs().mayBeUnlisted(letter, stored.timestamp())
+                || (isReadByGroup(log) && otherLogs().canHaveHeld(log, letter, stored.timestamp()))
+                || isAsOldAsPossibleLog(log, letter, stored);
+    }
+
     private boolean isCopyOrOriginal(String log, DeadLetter letter, StoredRecord stored) {
-        if (!readsLogOf(letter, stored)) {
-            return otherLogs().hasDeletedLogCreatedAt(letter, createdAt(log));
-        }
-        return createdAt(log).equals(createdAt(letter.log()))
-                && (isRestored(log, letter) || isRestored(letter.log(), letter));
+        return readsLogOf(letter, stored)
+                && (isRestored(log, letter)
+                        || isRestored(letter.log(), letter)
+                        || otherLogs().hasReturned(letter.log(), letter))
+                && isAsOldAsPossibleLog(log, letter, stored);
+    }
+
+    private boolean isAsOldAsPossibleLog(String log, DeadLetter letter, StoredRecord stored) {
+        long createdMs = createdAt(log).toEpochMilli();
+        return possibleLogs(letter, stored).anyMatch(each -> each.createdMs() == createdMs);
     }
 
     private boolean mayBeMovedCopy(String log, DeadLetter letter, StoredRecord stored) {

@@ -20,6 +20,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -43,13 +44,15 @@ final class GroupReplayCommand extends LetterCommand {
 
     @Option(
             names = "--force",
-            description = "Replay even into a log that is compacted or has other consumers. Includes --skip, except for"
-                    + " the letters that --log would allow, or that have a malformed due time.")
+            description =
+                    "Replay even into a log that is compacted, has other consumers, or has an identical record. Includes --skip, except for"
+                            + " the letters that --log would allow, or that have a malformed due time.")
     boolean force;
 
     private long unchecked;
     private long doubtful;
     private boolean comparesLetters = true;
+    private @Nullable TargetHistories histories;
 
     /**
      * A record to replay.
@@ -81,6 +84,7 @@ final class GroupReplayCommand extends LetterCommand {
                         .anyMatch(log -> target.logs().contains(log.log().name()))) {
             throw new BadInputException("--to names the dead-letter log itself; expected another log");
         }
+        histories = to == null || force ? null : new TargetHistories(walnut, to);
         var origins = new LetterOrigins(walnut, group, letters, named);
         run(logs.stream()
                 .map(log -> new LogReplay(walnut, origins, log, target))
@@ -88,6 +92,9 @@ final class GroupReplayCommand extends LetterCommand {
         if (doubtful > 0) {
             warn("letters from before the upgrade to 0.6.0 was finalized, which could not be checked for a later seek: "
                     + doubtful);
+        }
+        if (histories != null && !histories.isReadable()) {
+            warn("you may not read '" + to + "', so the letters were not compared with the histories of their keys");
         }
         if (unchecked > 0) {
             warn("letters that could not be compared with their records, which are gone or not readable: " + unchecked);
@@ -144,19 +151,15 @@ final class GroupReplayCommand extends LetterCommand {
             requireNoRepeatInHistory(letter, stored, original);
             requireValidDueTime(original.record);
             requireNoCopiedLetter(original);
-            boolean isInOrigin = !original.holder.equals(name);
-            if (moves.mayHaveProcessed(letter, stored)) {
-                if (moves.isFromCurrentLog(letter, stored)
-                        && hasLaterLetter(letter, stored, () -> isInOrigin || moves.hasRecord(letter, stored))) {
-                    return;
-                }
+            if (hasLaterLetter(letter, stored, original)) {
+                return;
+            }
+            if (moves.wasMovedBack(letter, stored)) {
                 checkMoveInOrigin(letter, stored, original);
-                checkMovesUnderOtherNames(letter, stored);
-            } else {
-                checkMovesUnderOtherNames(letter, stored);
-                if (!moves.areStored() || moves.isOlderThanStoredMoves(letter, stored)) {
-                    checkUnknownMoves();
-                }
+            }
+            checkMovesUnderOtherNames(letter, stored);
+            if (moves.mayHaveUnknownMove(letter, stored)) {
+                checkUnknownMoves();
             }
             if (pending.size() == STEP_RECORDS || pendingBytes + original.sizeBytes() > STEP_BYTES) {
                 flush(stored.offset());
@@ -167,17 +170,13 @@ final class GroupReplayCommand extends LetterCommand {
 
         private void checkMoveInOrigin(DeadLetter letter, StoredRecord stored, Original original)
                 throws BadLetterException {
-            if (moves.wasMovedBack(letter, stored)) {
-                boolean mayGetBoth = target == null
-                        ? original.holder.equals(letter.log())
-                        : target.logs().stream().anyMatch(moves::isReadByGroup) && moves.hasRecord(letter, stored);
-                if (mayGetBoth) {
-                    requirePassed(letter.log(), letter);
-                }
-                requireEvenIfProcessed();
-            } else {
-                checkUnknownMoves();
+            boolean mayGetBoth = target == null
+                    ? original.holder.equals(letter.log())
+                    : target.logs().stream().anyMatch(moves::isReadByGroup) && moves.hasRecord(letter, stored);
+            if (mayGetBoth) {
+                requirePassed(letter.log(), letter);
             }
+            requireEvenIfProcessed();
         }
 
         /** Nothing shows whether the group was moved back. A person must decide; a program keeps the effect of earlier releases. */
@@ -204,7 +203,8 @@ final class GroupReplayCommand extends LetterCommand {
             if (!evenIfProcessed && moves.mayHaveHiddenMove(letter, stored)) {
                 throw new BadLetterException(
                         "the group may have processed that record since, in a log that you may not see or that is deleted",
-                        "undelete that log, or run the command with the right 'read' on log '" + letter.log()
+                        "undelete that log if it is deleted, or run the command with the right 'read' on log '"
+                                + letter.log()
                                 + "', or on all logs if the group no longer reads that one, or add --even-if-processed if the group has not processed the record",
                         "processed");
             }
@@ -216,10 +216,20 @@ final class GroupReplayCommand extends LetterCommand {
             return isBeforeLimit(stored) || !moves.wasMovedBack(letter, stored);
         }
 
+        @Override
+        Set<String> identify(DeadLetter letter, StoredRecord stored) {
+            return moves.identify(letter, stored);
+        }
+
         /** Earlier releases replayed any number of letters, so too many to compare are no reason to refuse. */
-        private boolean hasLaterLetter(DeadLetter letter, StoredRecord stored, BooleanSupplier recordExists) {
+        private boolean hasLaterLetter(DeadLetter letter, StoredRecord stored, Original original) {
+            BooleanSupplier recordExists = () -> !original.holder.equals(name) || moves.hasRecord(letter, stored);
             try {
-                return comparesLetters && isSuperseded(letter, stored, recordExists);
+                return comparesLetters
+                        && ((moves.mayHaveProcessed(letter, stored)
+                                        && moves.isFromCurrentLog(letter, stored)
+                                        && isSuperseded(letter, stored, recordExists))
+                                || isSupersededByIdentity(letter, stored));
             } catch (BadInputException e) {
                 warn("there are too many letters to compare, so a record that has failed twice is appended twice");
                 comparesLetters = false;
@@ -267,6 +277,13 @@ final class GroupReplayCommand extends LetterCommand {
                         "log '" + (to == null ? original.target : to)
                                 + "' keeps the history of its keys, which would then have the record twice or out of order",
                         "use 'walnut group redeliver' while the log has the record, or replay into another log with --to",
+                        "history");
+            }
+            if (histories != null && histories.hadIdentical(original.record, stored.timestamp())) {
+                throw new BadLetterException(
+                        "the history of its key in log '" + to
+                                + "' already has an identical record, from which an earlier replay may have copied it",
+                        "replay into another log with --to, or add --force if it is another event",
                         "history");
             }
         }

@@ -24,6 +24,7 @@ import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -189,12 +190,30 @@ abstract class LetterCommand extends ClientCommand {
         /** Returns whether a later letter stands for the same record, so that this one is to be left out. */
         final boolean isSuperseded(DeadLetter letter, StoredRecord stored, BooleanSupplier recordExists)
                 throws BadInputException {
-            if (lastLetters == null) {
-                lastLetters = new LastLetters(walnut, group, letterLogs, this::replacesEarlierLetters);
-            }
-            boolean hasLater = lastLetters.hasLater(letter, name, stored, recordExists);
+            return countIfSuperseded(lastLetters().hasLater(letter, name, stored, recordExists));
+        }
+
+        /** Like {@link #isSuperseded}, for a letter whose log is gone, renamed or copied. */
+        final boolean isSupersededByIdentity(DeadLetter letter, StoredRecord stored) throws BadInputException {
+            return !identify(letter, stored).isEmpty()
+                    && countIfSuperseded(lastLetters().hasLaterByIdentity(letter, name, stored));
+        }
+
+        private boolean countIfSuperseded(boolean hasLater) {
             superseded += hasLater ? 1 : 0;
             return hasLater;
+        }
+
+        private LastLetters lastLetters() throws BadInputException {
+            if (lastLetters == null) {
+                lastLetters = new LastLetters(walnut, group, letterLogs, this::replacesEarlierLetters, this::identify);
+            }
+            return lastLetters;
+        }
+
+        /** See {@link GroupMoves#identify}. */
+        Set<String> identify(DeadLetter letter, StoredRecord stored) {
+            return Set.of();
         }
 
         /** Throws unless the operator accepts letters whose records the group may have processed since. */

@@ -6,16 +6,20 @@ import io.walnut.client.WalnutException;
 import io.walnut.protocol.v1.DescribeGroupRequest;
 import io.walnut.protocol.v1.DescribeGroupResponse.UnseenMoves;
 import io.walnut.protocol.v1.DescribeGroupResponse.UnseenMoves.DeletedLog;
+import io.walnut.protocol.v1.DescribeGroupResponse.UnseenMoves.RemovedPosition;
 import io.walnut.protocol.v1.GroupServiceGrpc;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
- * Tells which other logs of a group can have the record of a dead letter: hidden, deleted, renamed and restored ones. A purged log leaves no
- * name, so any log can have it unless the letter's own log is known.
+ * Tells which other logs of a group can have the record of a dead letter: hidden, deleted, purged, renamed and restored ones. Any log can have
+ * it unless the letter's own log is known.
  */
 final class OtherLogs {
     static final OtherLogs UNKNOWN = new OtherLogs(
@@ -23,11 +27,13 @@ final class OtherLogs {
 
     private final UnseenMoves answer;
     private final Map<String, List<DeletedLog>> deletedByName;
+    private final RemovedPositions removed;
     private final long lastMoveInDeletedMs;
     private final long lastMoveInReturnedMs;
 
     private OtherLogs(UnseenMoves answer) {
         this.answer = answer;
+        this.removed = new RemovedPositions(answer.getRemovedList());
         this.deletedByName = answer.getDeletedList().stream().collect(Collectors.groupingBy(DeletedLog::getName));
         this.lastMoveInDeletedMs = lastMoveMs(answer.getDeletedList(), _ -> true);
         this.lastMoveInReturnedMs = lastMoveMs(answer.getDeletedList(), DeletedLog::getHasReturned);
@@ -53,8 +59,71 @@ final class OtherLogs {
                 .orElse(0);
     }
 
-    RemovedPositions removed() {
-        return new RemovedPositions(answer);
+    /** Returns whether a letter is from before the cluster began to store moves and removals. */
+    boolean beginAfter(Instant written) {
+        return written.toEpochMilli() <= answer.getRemovedSinceMs();
+    }
+
+    /** Returns whether the position of the group in the log of a letter may have been evicted. */
+    boolean mayBeEvicted(DeadLetter letter, Instant written) {
+        return written.toEpochMilli() <= answer.getEvictedMs()
+                && known(letter, written).isEmpty();
+    }
+
+    /** Returns whether the log of a letter may be one about which the cluster tells nothing. */
+    boolean mayBeUnlisted(DeadLetter letter, Instant written) {
+        return known(letter, written).isEmpty()
+                && (beginAfter(written) || mayBeEvicted(letter, written) || answer.getHiddenMs() > 0);
+    }
+
+    /** Returns whether the group may have processed the record of a letter in a log where it has lost its position, or in a copy of that. */
+    boolean hasWorkInRemoved(DeadLetter letter, Instant written) {
+        return (known(letter, written).isPresent() ? removed.named(letter, written) : removed.possible(letter, written))
+                .anyMatch(at -> RemovedPositions.mayHaveProcessed(at, letter, written));
+    }
+
+    /** Returns whether a log of the group has had a record at the offset of a letter since before it was undeleted or restored. */
+    boolean hasReturned(String log, DeadLetter letter) {
+        return letter.offset() < answer.getReturnedEndsOrDefault(log, 0);
+    }
+
+    /** Returns the logs of the group that have been undeleted or restored. */
+    Set<String> returned() {
+        return answer.getReturnedEndsMap().keySet();
+    }
+
+    /**
+     * A log from which a letter may be.
+     *
+     * @param isShared whether its record may have had letters under other names too
+     */
+    record PossibleLog(long createdMs, boolean isShared) {
+        static PossibleLog of(DeletedLog log, DeadLetter letter) {
+            return new PossibleLog(log.getCreatedMs(), log.getHasReturned() || letter.offset() < log.getSharedEnd());
+        }
+
+        static PossibleLog of(RemovedPosition at, DeadLetter letter) {
+            return new PossibleLog(at.getCreatedMs(), at.getHasReturned() || letter.offset() < at.getSharedEnd());
+        }
+    }
+
+    /** Returns the former log that is known to be that of a letter. */
+    Optional<PossibleLog> known(DeadLetter letter, Instant written) {
+        return knownDeleted(letter, written)
+                .map(log -> PossibleLog.of(log, letter))
+                .or(() -> removed.known(letter, written).map(at -> PossibleLog.of(at, letter)));
+    }
+
+    /** Returns the former logs that may be that of a letter. */
+    Stream<PossibleLog> possible(DeadLetter letter, Instant written) {
+        long writtenMs = written.toEpochMilli();
+        return Stream.concat(
+                answer.getDeletedList().stream()
+                        .filter(log -> log.getCreatedMs() <= writtenMs && writtenMs <= log.getDeletedMs())
+                        .filter(log ->
+                                writtenMs <= log.getNamedMs() || log.getName().equals(letter.log()))
+                        .map(log -> PossibleLog.of(log, letter)),
+                removed.possible(letter, written).map(at -> PossibleLog.of(at, letter)));
     }
 
     /** Returns whether the group has worked in a copy or in the original of the log that now has the name in a letter. */
@@ -67,30 +136,36 @@ final class OtherLogs {
         return deletedAs(letter).stream().anyMatch(log -> letter.offset() < log.getSharedEnd());
     }
 
-    /** Returns whether the group has been moved back since a letter in a hidden or deleted log that can have its record. */
+    /** Returns whether the group has been moved back since a letter in a hidden or deleted log that can have its record, or has worked in a copy of a hidden one. */
     boolean hasMoveSince(DeadLetter letter, Instant written) {
         long deletedMs = isFromKnownLog(letter, written)
                 ? Math.max(lastMoveInReturnedMs, lastMoveMs(deletedAs(letter), _ -> true))
                 : lastMoveInDeletedMs;
-        return written.toEpochMilli() <= Math.max(answer.getHiddenMs(), deletedMs);
+        return written.toEpochMilli() <= Math.max(answer.getHiddenMs(), deletedMs)
+                || (letter.offset() < answer.getHiddenSharedEnd()
+                        && known(letter, written).isEmpty());
     }
 
     /** Returns whether a log of the group can have had the record of a letter whose log the group no longer reads. */
     boolean canHaveHeld(String log, DeadLetter letter, Instant written) {
-        return !isFromKnownLog(letter, written) || letter.offset() < answer.getReturnedEndsOrDefault(log, 0);
+        return !isFromKnownLog(letter, written) || hasReturned(log, letter);
     }
 
-    /** Returns whether a deleted log with the name in a letter has this time of creation, which a copy shares with its original. */
-    boolean hasDeletedLogCreatedAt(DeadLetter letter, Instant created) {
-        return deletedAs(letter).stream().anyMatch(log -> log.getCreatedMs() == created.toEpochMilli());
-    }
-
-    /** Returns whether a letter is from a deleted log that has never had another name, and is no copy. Only its copies have its records. */
+    /** Returns whether a letter is from a former log that has never had another name, and is no copy. Only its copies have its records. */
     private boolean isFromKnownLog(DeadLetter letter, Instant written) {
+        return knownDeleted(letter, written)
+                        .filter(log -> !log.getHasReturned())
+                        .isPresent()
+                || removed.known(letter, written)
+                        .filter(at -> !at.getHasReturned())
+                        .isPresent();
+    }
+
+    private Optional<DeletedLog> knownDeleted(DeadLetter letter, Instant written) {
         long writtenMs = written.toEpochMilli();
         return deletedAs(letter).stream()
-                .anyMatch(
-                        log -> !log.getHasReturned() && log.getNamedMs() < writtenMs && writtenMs < log.getDeletedMs());
+                .filter(log -> log.getNamedMs() < writtenMs && writtenMs < log.getDeletedMs())
+                .findAny();
     }
 
     private List<DeletedLog> deletedAs(DeadLetter letter) {

@@ -1,47 +1,61 @@
 package io.walnut.cli.group;
 
 import io.walnut.client.DeadLetter;
-import io.walnut.protocol.v1.DescribeGroupResponse.UnseenMoves;
 import io.walnut.protocol.v1.DescribeGroupResponse.UnseenMoves.RemovedPosition;
+import io.walnut.wal.logs.CursorSummary;
 import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
-/** Tells what a group may have done in the logs from which it has been removed, or which have been purged. */
-record RemovedPositions(UnseenMoves answer) {
-    /** Returns whether the group may have processed the record of a letter there, or in a copy of such a log. */
-    boolean mayHaveProcessed(DeadLetter letter, Instant written) {
+/** Finds the logs of dead letters among those from which their group has been removed, or which have been purged. */
+final class RemovedPositions {
+    private final Map<Long, List<RemovedPosition>> byNameHash;
+
+    /** Those whose logs may have had other names, because they have returned or are older than the upgrade. */
+    private final List<RemovedPosition> renamable;
+
+    RemovedPositions(List<RemovedPosition> all) {
+        this.byNameHash = all.stream().collect(Collectors.groupingBy(RemovedPosition::getNameHash));
+        this.renamable = all.stream()
+                .filter(at -> at.getHasReturned() || at.getNamedMs() > at.getCreatedMs())
+                .toList();
+    }
+
+    /** Returns those whose logs had the name in a letter, and a record at its offset. */
+    Stream<RemovedPosition> named(DeadLetter letter, Instant written) {
+        return byNameHash.getOrDefault(CursorSummary.hash(letter.log()), List.of()).stream()
+                .filter(at -> canHaveHeld(at, letter, written));
+    }
+
+    /** Returns the one whose log is known to be that of a letter. */
+    Optional<RemovedPosition> known(DeadLetter letter, Instant written) {
+        return named(letter, written)
+                .filter(at -> at.getNamedMs() < written.toEpochMilli())
+                .findAny();
+    }
+
+    /** Returns those whose logs may be that of a letter, under any name. */
+    Stream<RemovedPosition> possible(DeadLetter letter, Instant written) {
         long writtenMs = written.toEpochMilli();
-        return answer.getRemovedList().stream()
-                .filter(position -> canHaveHeld(position, letter, writtenMs))
-                .anyMatch(position ->
-                        letter.offset() < position.getSharedEnd() || wasMovedBack(position, letter, writtenMs));
+        return Stream.concat(
+                named(letter, written),
+                renamable.stream().filter(at -> writtenMs <= at.getNamedMs() && canHaveHeld(at, letter, written)));
     }
 
-    private static boolean canHaveHeld(RemovedPosition position, DeadLetter letter, long writtenMs) {
-        return position.getCreatedMs() <= writtenMs
-                && writtenMs <= position.getRemovedMs()
-                && letter.offset() < position.getEndOffset()
-                && (position.getLog().isEmpty() || position.getLog().equals(letter.log()));
+    private static boolean canHaveHeld(RemovedPosition at, DeadLetter letter, Instant written) {
+        long writtenMs = written.toEpochMilli();
+        return at.getCreatedMs() <= writtenMs && writtenMs <= at.getRemovedMs() && letter.offset() < at.getEndOffset();
     }
 
-    private static boolean wasMovedBack(RemovedPosition position, DeadLetter letter, long writtenMs) {
-        return position.getRereadsList().stream()
-                .anyMatch(reread -> !reread.getAssumed()
-                        && reread.getOffset() <= letter.offset()
-                        && writtenMs <= reread.getTimeMs());
-    }
-
-    /** Returns whether a letter is from before the cluster began to store removals. */
-    boolean beginAfter(Instant written) {
-        return written.toEpochMilli() <= answer.getRemovedSinceMs();
-    }
-
-    /** Returns whether the cluster has evicted a position that was removed after a letter. */
-    boolean lackOneSince(Instant written) {
-        return written.toEpochMilli() <= answer.getEvictedMs();
-    }
-
-    /** Like {@link #lackOneSince}, for positions in restored logs. */
-    boolean lackCopySince(Instant written) {
-        return written.toEpochMilli() <= answer.getEvictedCopyMs();
+    /** Returns whether the group may have processed the record of a letter since, in that position's log or in a copy of it. */
+    static boolean mayHaveProcessed(RemovedPosition at, DeadLetter letter, Instant written) {
+        return letter.offset() < at.getSharedEnd()
+                || at.getRereadsList().stream()
+                        .anyMatch(reread -> !reread.getAssumed()
+                                && reread.getOffset() <= letter.offset()
+                                && written.toEpochMilli() <= reread.getTimeMs());
     }
 }

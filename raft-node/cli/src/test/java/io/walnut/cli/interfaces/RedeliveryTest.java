@@ -475,6 +475,104 @@ class RedeliveryTest {
         ports.cli("", redeliver("staying"));
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"removed", "deleted", "purged", "renamed"})
+    void aRecordWithTwoLettersIsReplayedOnceWhateverHasBecomeOfItsLog(String fate) throws Exception {
+        String name = "twice-" + fate;
+        create(name, LogSettings.KEEP_ALL, "poison");
+        failAll(name);
+        if (fate.equals("renamed")) {
+            walnut.delete(name);
+            ports.cli("", "log undelete " + name + " --as " + name + ".new");
+            ports.cli("", "group seek " + name + " 0");
+            try (Worker _ = walnut.worker(name, name + ".new")
+                    .onFailure((_, _) -> {})
+                    .deadLetters(name + ".dead", 1)
+                    .startForEach((_, _) -> {
+                        throw new IOException("a bug");
+                    })) {
+                await(() -> walnut.describe(name + ".dead").endOffset() == 2);
+            }
+        } else {
+            failAgain(name);
+        }
+        switch (fate) {
+            case "removed" -> walnut.groups().delete(name);
+            case "deleted" -> walnut.delete(name);
+            case "purged" -> purge(name);
+            default -> {}
+        }
+        walnut.createLog(name + ".retries");
+        ports.cli("", "group replay " + name + " " + name + ".dead --even-if-processed --to " + name + ".retries");
+        assertThat(values(name + ".retries")).containsExactly("poison");
+    }
+
+    @Test
+    void equalRecordsOfTwoPurgedLogsOfOneNameAreBothReplayedWithoutAWarning() throws Exception {
+        walnut.createLog("namesake.dead");
+        for (int letters = 1; letters <= 2; letters++) {
+            awaitLaterTime();
+            create("namesake", LogSettings.KEEP_ALL, "poison");
+            awaitLaterTime();
+            long expected = letters;
+            try (Worker _ = worker("namesake").deadLetters("namesake.dead", 1).startForEach((_, _) -> {
+                throw new IOException("a bug");
+            })) {
+                await(() -> walnut.describe("namesake.dead").endOffset() == expected);
+            }
+            purge("namesake");
+        }
+        walnut.createLog("namesake.retries");
+        assertThat(ports.run("", "group replay namesake namesake.dead --to namesake.retries")
+                        .err())
+                .isEmpty();
+        assertThat(values("namesake.retries")).containsExactly("poison", "poison");
+    }
+
+    @Test
+    void aSeekInAnotherPurgedLogDoesNotStopAReplay() throws Exception {
+        create("bystander", LogSettings.KEEP_ALL, "other");
+        create("innocent", LogSettings.KEEP_ALL, "poison");
+        awaitLaterTime();
+        failAll("innocent");
+        walnut.commitCursor("bystander", "innocent", 1);
+        ports.cli("", "group seek innocent 0 --log bystander");
+        purge("bystander");
+        purge("innocent");
+        walnut.createLog("innocent.retries");
+        ports.cli("", "group replay innocent innocent.dead --to innocent.retries");
+        assertThat(values("innocent.retries")).containsExactly("poison");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aTrimmedCopyOfAHistoryIsRecognizedWithoutTheGroup(boolean purged, @TempDir Path backups) throws Exception {
+        String name = "saga-" + purged;
+        create(name, LogSettings.KEEP_ALL.withIndexKeys(true), "poison");
+        failAll(name);
+        ports.cli("", "backup create " + backups);
+        ports.cli("", "backup restore-log " + backups + " " + name + " --as " + name + ".new");
+        walnut.trim(name + ".new", 1);
+        walnut.groups().delete(name);
+        if (purged) {
+            purge(name);
+        }
+        String replay = "group replay " + name + " " + name + ".dead --even-if-processed --force --to " + name + ".new";
+        assertThat(ports.run("", replay).err()).contains("keeps the history of its keys");
+    }
+
+    @Test
+    void anEventDoesNotReturnToItsHistoryThroughALogForRetries() throws Exception {
+        create("ledger", LogSettings.KEEP_ALL.withIndexKeys(true), "opened", "held", "sold");
+        create("detour", LogSettings.KEEP_ALL, "held");
+        failAll("detour");
+        String replay = "group replay detour detour.dead --to ledger";
+        assertThat(ports.run("", replay).err()).contains("already has an identical record");
+        assertThat(values("ledger")).containsExactly("opened", "held", "sold");
+        ports.cli("", replay + " --force");
+        assertThat(values("ledger")).containsExactly("opened", "held", "sold", "held");
+    }
+
     private void purge(String log) {
         walnut.delete(log);
         walnut.purge(walnut.listDeleted(log).getFirst());

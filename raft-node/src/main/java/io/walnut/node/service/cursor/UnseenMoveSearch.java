@@ -16,6 +16,9 @@ import java.util.function.Predicate;
 
 /** One search for the {@link UnseenMoves} of a group. */
 final class UnseenMoveSearch {
+    /** Stands for a purged log, whose name is not known. Only a rule for all logs covers it. */
+    private static final String ANY_LOG = "*";
+
     /** @param deletedMs empty unless the log is deleted */
     private record Position(String log, OptionalLong deletedMs, CursorSummary cursor) {}
 
@@ -24,7 +27,6 @@ final class UnseenMoveSearch {
     private final String group;
     private final Predicate<String> visible;
     private final long lastLetterMs;
-    private final WorkInCopies copies;
     private final List<Position> positions = new ArrayList<>();
 
     private final List<DeletedLog> deleted = new ArrayList<>();
@@ -32,6 +34,7 @@ final class UnseenMoveSearch {
     private final Map<String, Long> returnedEnds = new HashMap<>();
     private final Map<String, Long> sharedEnds = new HashMap<>();
     private long hiddenMs;
+    private long hiddenSharedEnd;
 
     UnseenMoveSearch(LogReplica replica, String group, String letters, Predicate<String> visible) {
         this.replica = replica;
@@ -39,7 +42,6 @@ final class UnseenMoveSearch {
         this.group = group;
         this.visible = visible;
         this.lastLetterMs = replica.find(letters).map(LogInfo::lastAppendMs).orElse(Long.MAX_VALUE);
-        this.copies = new WorkInCopies(replica.logs());
     }
 
     UnseenMoves run() {
@@ -51,48 +53,48 @@ final class UnseenMoveSearch {
                         .describeLogs(deletion.id())
                         .forEach(log -> collect(log, OptionalLong.of(deletion.deletedMs()))));
         RemovedCursors gone = backlogs.removed(group); // last, because a cursor may be removed meanwhile
-        gone.entries().forEach(entry -> copies.add(entry.cursor()));
 
-        positions.stream().filter(at -> mayHaveLetters(at.cursor)).forEach(this::report);
-        gone.entries().stream().filter(entry -> mayHaveLetters(entry.cursor())).forEach(this::report);
+        var copies = new WorkInCopies(replica.logs(), gone.evicted());
+        positions.forEach(at -> copies.add(at.cursor));
+        gone.entries().forEach(entry -> copies.add(entry.cursor()));
+        positions.stream()
+                .filter(at -> mayHaveLetters(at.cursor))
+                .forEach(at -> report(at, copies.sharedEnd(at.cursor)));
+        gone.entries().stream()
+                .filter(entry -> mayHaveLetters(entry.cursor()))
+                .forEach(entry -> report(entry, copies.sharedEnd(entry.cursor())));
         return new UnseenMoves(
                 hiddenMs,
+                hiddenSharedEnd,
                 deleted,
                 returnedEnds,
                 sharedEnds,
-                new UnseenMoves.Removed(removed, gone.sinceMs(), gone.evictedMs(), gone.evictedCopyMs()));
+                new UnseenMoves.Removed(removed, gone.sinceMs(), gone.evicted().removedMs()));
     }
 
     private void collect(LogInfo log, OptionalLong deletedMs) {
-        backlogs.summarize(log.id(), group).ifPresent(cursor -> {
-            positions.add(new Position(log.name(), deletedMs, cursor));
-            if (!backlogs.isUnusedCopy(log.id(), group)) {
-                copies.add(cursor);
-            }
-        });
+        backlogs.summarize(log.id(), group)
+                .ifPresent(cursor -> positions.add(new Position(log.name(), deletedMs, cursor)));
     }
 
     private boolean mayHaveLetters(CursorSummary cursor) {
         return cursor.endOffset() > 0 && (cursor.createdMs() <= lastLetterMs || cursor.returnedEnd() > 0);
     }
 
-    private void report(Position at) {
+    private void report(Position at, long sharedEnd) {
         CursorSummary cursor = at.cursor;
         if (!visible.test(at.log)) {
-            hiddenMs = Math.max(hiddenMs, cursor.lastRereadMs(false));
+            reportHidden(cursor, sharedEnd);
         } else if (at.deletedMs.isPresent()) {
-            // Renames from before the state had rereads are not known.
-            long namedMs = Math.max(cursor.createdMs(), cursor.lastRereadMs(true));
             deleted.add(new DeletedLog(
                     at.log,
                     cursor.createdMs(),
                     at.deletedMs.getAsLong(),
-                    cursor.lastRereadMs(false),
+                    cursor.movedMs(),
                     cursor.returnedEnd() > 0,
-                    namedMs,
-                    copies.sharedEnd(cursor)));
+                    cursor.namedMs(),
+                    sharedEnd));
         } else {
-            long sharedEnd = copies.sharedEnd(cursor);
             if (sharedEnd > 0) {
                 sharedEnds.put(at.log, sharedEnd);
             }
@@ -102,16 +104,17 @@ final class UnseenMoveSearch {
         }
     }
 
-    private void report(RemovedCursors.Entry entry) {
+    private void report(RemovedCursors.Entry entry, long sharedEnd) {
         CursorSummary cursor = entry.cursor();
-        long logId = cursor.log().logId();
-        String name = replica.deletedLogs().keptName(logId).orElse("");
-        if (!name.isEmpty() && !visible.test(name)) {
-            hiddenMs = Math.max(hiddenMs, cursor.lastRereadMs(false));
+        if (visible.test(replica.deletedLogs().keptName(cursor.log().logId()).orElse(ANY_LOG))) {
+            removed.add(new RemovedPosition(entry.removedMs(), cursor, sharedEnd));
         } else {
-            boolean hasReturned = replica.logs().returnedEnd(logId) > 0;
-            removed.add(
-                    new RemovedPosition(hasReturned ? "" : name, entry.removedMs(), cursor, copies.sharedEnd(cursor)));
+            reportHidden(cursor, sharedEnd);
         }
+    }
+
+    private void reportHidden(CursorSummary cursor, long sharedEnd) {
+        hiddenMs = Math.max(hiddenMs, cursor.movedMs());
+        hiddenSharedEnd = Math.max(hiddenSharedEnd, sharedEnd);
     }
 }

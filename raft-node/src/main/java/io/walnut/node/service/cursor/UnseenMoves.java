@@ -2,7 +2,6 @@ package io.walnut.node.service.cursor;
 
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.CursorSummary;
-import io.walnut.wal.logs.RemovedCursors;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
@@ -12,6 +11,7 @@ import java.util.function.Predicate;
  * takes time linear in the number of logs that have cursors or can be undeleted.
  *
  * @param hiddenMs the last move back in a log that is hidden from the caller; 0 if none
+ * @param hiddenSharedEnd the highest shared end of those logs
  * @param deleted the other deleted logs in which the group has a position
  * @param returnedEnds for the group's logs that have been undeleted or restored, the end that they had then
  * @param sharedEnds for the group's logs, the offset below which it has also worked on their records in a copy, or in their original
@@ -19,6 +19,7 @@ import java.util.function.Predicate;
  */
 public record UnseenMoves(
         long hiddenMs,
+        long hiddenSharedEnd,
         List<DeletedLog> deleted,
         Map<String, Long> returnedEnds,
         Map<String, Long> sharedEnds,
@@ -28,7 +29,7 @@ public record UnseenMoves(
      *
      * @param movedMs the last move back; 0 if none
      * @param hasReturned whether it has been undeleted or restored, and so may have had any name
-     * @param namedMs otherwise, the time since which it is known to have had this name
+     * @param namedMs the time since which it is known to have had this name
      * @param sharedEnd as in {@link UnseenMoves#sharedEnds}
      */
     public record DeletedLog(
@@ -40,16 +41,16 @@ public record UnseenMoves(
             long namedMs,
             long sharedEnd) {}
 
-    /** The times are those of {@link RemovedCursors}. */
-    public record Removed(List<RemovedPosition> positions, long sinceMs, long evictedMs, long evictedCopyMs) {}
-
     /**
-     * A position that the group has lost.
+     * The positions that the group has lost.
      *
-     * @param log empty if the log has been purged, or may have had any name
-     * @param sharedEnd as in {@link UnseenMoves#sharedEnds}
+     * @param sinceMs earlier removals are not known
+     * @param evictedMs the last removal, of any group, that is no longer known; 0 if none
      */
-    public record RemovedPosition(String log, long removedMs, CursorSummary cursor, long sharedEnd) {}
+    public record Removed(List<RemovedPosition> positions, long sinceMs, long evictedMs) {}
+
+    /** @param sharedEnd as in {@link UnseenMoves#sharedEnds} */
+    public record RemovedPosition(long removedMs, CursorSummary cursor, long sharedEnd) {}
 
     /** Finds them for the letters in the log {@code letters}. */
     public static UnseenMoves find(LogReplica replica, String group, String letters, Predicate<String> visible) {

@@ -1,6 +1,7 @@
 package io.walnut.node.service.cursor;
 
 import io.walnut.wal.logs.CursorSummary;
+import io.walnut.wal.logs.RemovedCursors;
 import io.walnut.wal.logs.Reread;
 import io.walnut.wal.logs.machine.Logs;
 import java.util.ArrayList;
@@ -12,18 +13,22 @@ import java.util.stream.Stream;
 /** Finds the records of a log that a group may also have processed in a restored copy of that log, or in its original. Not thread-safe. */
 final class WorkInCopies {
     private final Logs logs;
+    private final RemovedCursors.Evicted evicted;
     private final Map<Long, List<CursorSummary>> usedByAncestor = new HashMap<>();
 
-    WorkInCopies(Logs logs) {
+    WorkInCopies(Logs logs, RemovedCursors.Evicted evicted) {
         this.logs = logs;
+        this.evicted = evicted;
     }
 
-    /** Adds a cursor that the group has used. It may have been removed since, or its log deleted. */
-    void add(CursorSummary used) {
-        ancestors(used)
-                .forEach(id -> usedByAncestor
-                        .computeIfAbsent(id, _ -> new ArrayList<>())
-                        .add(used));
+    /** Adds a cursor of the group. It may have been removed since, or its log deleted. */
+    void add(CursorSummary cursor) {
+        if (cursor.used()) {
+            ancestors(cursor)
+                    .forEach(id -> usedByAncestor
+                            .computeIfAbsent(id, _ -> new ArrayList<>())
+                            .add(cursor));
+        }
     }
 
     /** Returns the offset below which the records of a cursor's log may have been processed elsewhere. */
@@ -34,7 +39,14 @@ final class WorkInCopies {
                 .mapToLong(other -> Math.min(sameRecordsEnd(cursor, other), reached(other, cursor)))
                 .max()
                 .orElse(0);
-        return Math.min(end, cursor.endOffset());
+        return Math.min(Math.max(end, evictedEnd(cursor)), cursor.endOffset());
+    }
+
+    /** An evicted cursor may have been that of the group in the original of this log, or in a copy. */
+    private long evictedEnd(CursorSummary cursor) {
+        return Math.max(
+                cursor.log().isCopy() && cursor.createdMs() <= evicted.removedMs() ? cursor.returnedEnd() : 0,
+                cursor.createdMs() <= evicted.copyCreatedMs() ? evicted.copyEnd() : 0);
     }
 
     /** The position in the other log says nothing if the group has been moved back there since it began to read this one. */

@@ -1,47 +1,78 @@
 package io.walnut.wal.logs;
 
+import io.walnut.wal.logs.command.KeyHash;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 
 /**
- * Says which records of a log a cursor or queue may have processed. It has no names, and so can be kept after that log is purged.
+ * Says which records of a log a cursor or queue may have processed. It has no names but as hashes, and so can be kept after that log is purged.
  *
+ * @param logNameHash the {@linkplain #hash hash} of the log's name
  * @param createdMs when the log was created. A restored copy keeps that time
  * @param partition the number at the end of the log's name, or -1
  * @param returnedEnd the end of the log when it was last undeleted or restored, or 0
  * @param reached the offset below which the cursor or queue has got the records
+ * @param used false if a restore has copied it, and nothing has used it since
  */
 public record CursorSummary(
         LogAncestry log,
+        long logNameHash,
         long createdMs,
         int partition,
         long endOffset,
         long returnedEnd,
         long reached,
+        boolean used,
         List<Reread> rereads) {
     public CursorSummary {
         rereads = List.copyOf(rereads);
     }
 
-    public CursorSummary withReached(long offset) {
-        return new CursorSummary(log, createdMs, partition, endOffset, returnedEnd, offset, rereads);
+    /** Returns what is stored in place of the name of a log or a cursor. */
+    public static long hash(String name) {
+        return KeyHash.of(StandardCharsets.UTF_8.encode(name)).high();
+    }
+
+    /** Includes the work of an earlier cursor of this name in this log. The creation of this one is a reread that covers all earlier ones. */
+    public CursorSummary after(CursorSummary earlier) {
+        return new CursorSummary(
+                log,
+                logNameHash,
+                createdMs,
+                partition,
+                endOffset,
+                returnedEnd,
+                Math.max(reached, earlier.reached),
+                used || earlier.used,
+                rereads);
     }
 
     /** Returns this one with the times that readers see. */
     public CursorSummary visible(Rewinds rewinds) {
         return new CursorSummary(
                 log,
+                logNameHash,
                 rewinds.visible(createdMs),
                 partition,
                 endOffset,
                 returnedEnd,
                 reached,
+                used,
                 rereads.stream().map(reread -> reread.visible(rewinds)).toList());
     }
 
-    /** Returns the time of the last reread of one kind, or 0. */
-    public long lastRereadMs(boolean assumed) {
+    /** Returns the time since which the log is known to have had its name. An undelete, a restore and an upgrade are rereads from 0. */
+    public long namedMs() {
         return rereads.stream()
-                .filter(reread -> reread.assumed() == assumed)
+                .filter(reread -> reread.assumed() || (returnedEnd > 0 && reread.offset() == 0))
+                .mapToLong(Reread::timeMs)
+                .reduce(createdMs, Math::max);
+    }
+
+    /** Returns the time of the last reread that is not assumed, or 0. */
+    public long movedMs() {
+        return rereads.stream()
+                .filter(reread -> !reread.assumed())
                 .mapToLong(Reread::timeMs)
                 .max()
                 .orElse(0);

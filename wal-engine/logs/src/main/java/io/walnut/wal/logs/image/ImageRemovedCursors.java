@@ -22,8 +22,9 @@ final class ImageRemovedCursors {
 
     static void write(DataOutputStream out, RemovedCursors removed) throws IOException {
         putVarint(out, removed.sinceMs());
-        putVarint(out, removed.evictedMs());
-        putVarint(out, removed.evictedCopyMs());
+        putVarint(out, removed.evicted().removedMs());
+        putVarint(out, removed.evicted().copyCreatedMs());
+        putVarint(out, removed.evicted().copyEnd());
         putVarint(out, removed.entries().size());
         for (RemovedCursors.Entry entry : removed.entries()) {
             out.writeLong(entry.nameHash());
@@ -40,10 +41,12 @@ final class ImageRemovedCursors {
             putVarint(out, source.getKey());
             putVarint(out, source.getValue());
         }
+        out.writeLong(cursor.logNameHash());
         putVarint(out, cursor.partition() + 1L);
         putVarint(out, cursor.endOffset());
         putVarint(out, cursor.returnedEnd());
         putVarint(out, cursor.reached());
+        putVarint(out, cursor.used() ? 1 : 0);
         putVarint(out, cursor.rereads().size());
         for (Reread reread : cursor.rereads()) {
             TaggedFields.writeReread(out, reread);
@@ -52,13 +55,12 @@ final class ImageRemovedCursors {
 
     static RemovedCursors read(ImageInput in) throws IOException, MalformedException {
         long sinceMs = in.varint();
-        long evictedMs = in.varint();
-        long evictedCopyMs = in.varint();
+        var evicted = new RemovedCursors.Evicted(in.varint(), in.varint(), in.varint());
         List<RemovedCursors.Entry> entries = new ArrayList<>();
         for (long left = in.varint(); left != 0; left--) {
             entries.add(new RemovedCursors.Entry(in.i64(), in.varint(), readCursor(in)));
         }
-        return new RemovedCursors(sinceMs, evictedMs, evictedCopyMs, entries);
+        return new RemovedCursors(sinceMs, evicted, entries);
     }
 
     private static CursorSummary readCursor(ImageInput in) throws IOException, MalformedException {
@@ -68,15 +70,18 @@ final class ImageRemovedCursors {
         for (long left = in.varint(); left != 0; left--) {
             sharedEnds.put(in.varint(), in.varint());
         }
+        long logNameHash = in.i64();
         int partition = (int) (in.varint() - 1);
         long endOffset = in.varint();
         long returnedEnd = in.varint();
         long reached = in.varint();
+        boolean used = in.varint() != 0;
         List<Reread> rereads = new ArrayList<>();
         for (long left = in.varint(); left != 0; left--) {
             rereads.add(TaggedFields.readReread(in));
         }
         var log = new LogAncestry(logId, createdMs, sharedEnds);
-        return new CursorSummary(log, createdMs, partition, endOffset, returnedEnd, reached, rereads);
+        return new CursorSummary(
+                log, logNameHash, createdMs, partition, endOffset, returnedEnd, reached, used, rereads);
     }
 }

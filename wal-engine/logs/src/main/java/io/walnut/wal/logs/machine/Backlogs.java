@@ -110,12 +110,6 @@ public final class Backlogs {
         return removed.of(cursor);
     }
 
-    /** Returns whether a restore has copied a cursor or queue, and nothing has used it since. The log may be a deleted one. */
-    public boolean isUnusedCopy(long logId, String cursor) {
-        LogState log = byId.stored(logId);
-        return log != null && log.isUnusedCopy(cursor);
-    }
-
     /** Returns the state of a queue, or empty if the cursor is not a queue. */
     public Optional<QueueInfo> queue(long logId, String cursor, long nowMs) {
         return queues.info(logId, cursor, nowMs);

@@ -3,15 +3,18 @@ package io.walnut.wal.logs.machine;
 import io.walnut.wal.logs.CursorSummary;
 import io.walnut.wal.logs.RemovedCursors;
 import io.walnut.wal.logs.RemovedCursors.Entry;
+import io.walnut.wal.logs.RemovedCursors.Evicted;
 import io.walnut.wal.logs.StateVersion;
-import io.walnut.wal.logs.command.KeyHash;
 import io.walnut.wal.logs.state.LogState;
-import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.SequencedMap;
+import java.util.stream.Stream;
 
-/** Keeps the last {@value #MAX} {@link RemovedCursors}. The applying thread makes changes, and any thread may read. */
+/**
+ * Keeps the last {@value #MAX} {@link RemovedCursors} that have worked in restored logs, and as many others. The applying thread makes
+ * changes, and any thread may read.
+ */
 final class RemovedCursorTable {
     static final int MAX = 10_000;
 
@@ -19,10 +22,14 @@ final class RemovedCursorTable {
 
     private final AppliedPosition applied;
     private final StateClock clock;
-    private final SequencedMap<Key, Entry> entries = new LinkedHashMap<>();
+
+    // Oldest first. The eviction of work in a copy casts doubt on many more letters, so other removals must not cause
+    // it.
+    private final SequencedMap<Key, Entry> inCopies = new LinkedHashMap<>();
+    private final SequencedMap<Key, Entry> others = new LinkedHashMap<>();
+
     private long sinceMs;
-    private long evictedMs;
-    private long evictedCopyMs;
+    private Evicted evicted = Evicted.NONE;
 
     RemovedCursorTable(AppliedPosition applied, StateClock clock) {
         this.applied = applied;
@@ -41,51 +48,46 @@ final class RemovedCursorTable {
 
     /** Call this before the cursor is removed, so that a reader who looks at the log first finds it in one of the two places. */
     void add(LogState log, String cursor) {
-        if (applied.version() >= StateVersion.REDELIVERIES && log.endOffset() > 0 && !log.isUnusedCopy(cursor)) {
-            log.summarize(cursor).ifPresent(summary -> add(hash(cursor), summary));
+        if (applied.version() >= StateVersion.REDELIVERIES && log.endOffset() > 0) {
+            log.summarize(cursor).ifPresent(summary -> add(CursorSummary.hash(cursor), summary));
         }
     }
 
     private synchronized void add(long nameHash, CursorSummary cursor) {
         var key = new Key(nameHash, cursor.log().logId());
-        Entry earlier = entries.remove(key);
-        // The creation of the later cursor is a reread that covers those of the earlier one.
-        long reached = Math.max(
-                cursor.reached(), earlier == null ? 0 : earlier.cursor().reached());
-        entries.put(key, new Entry(nameHash, clock.lastTimestampMs(), cursor.withReached(reached)));
+        Entry earlier = inCopies.containsKey(key) ? inCopies.remove(key) : others.remove(key);
+        put(new Entry(nameHash, clock.lastTimestampMs(), earlier == null ? cursor : cursor.after(earlier.cursor())));
+    }
+
+    private void put(Entry entry) {
+        SequencedMap<Key, Entry> entries = entry.isWorkInCopy() ? inCopies : others;
+        entries.put(new Key(entry.nameHash(), entry.cursor().log().logId()), entry);
         if (entries.size() > MAX) {
-            Entry evicted = entries.pollFirstEntry().getValue();
-            evictedMs = evicted.removedMs();
-            if (evicted.cursor().log().isCopy()) {
-                evictedCopyMs = evictedMs;
-            }
+            evicted = evicted.with(entries.pollFirstEntry().getValue());
         }
     }
 
     /** Returns the removals of the cursors with one name, with the times that readers see. */
     RemovedCursors of(String cursor) {
-        long nameHash = hash(cursor);
+        long nameHash = CursorSummary.hash(cursor);
         RemovedCursors all = save();
         List<Entry> named = all.entries().stream()
                 .filter(each -> each.nameHash() == nameHash)
                 .toList();
-        return new RemovedCursors(all.sinceMs(), all.evictedMs(), all.evictedCopyMs(), named).visible(clock.rewinds());
-    }
-
-    private static long hash(String name) {
-        return KeyHash.of(StandardCharsets.UTF_8.encode(name)).high();
+        return new RemovedCursors(all.sinceMs(), all.evicted(), named).visible(clock.rewinds());
     }
 
     synchronized RemovedCursors save() {
-        return new RemovedCursors(sinceMs, evictedMs, evictedCopyMs, List.copyOf(entries.values()));
+        return new RemovedCursors(
+                sinceMs,
+                evicted,
+                Stream.concat(inCopies.values().stream(), others.values().stream())
+                        .toList());
     }
 
     synchronized void restore(RemovedCursors saved) {
         sinceMs = saved.sinceMs();
-        evictedMs = saved.evictedMs();
-        evictedCopyMs = saved.evictedCopyMs();
-        saved.entries()
-                .forEach(each ->
-                        entries.put(new Key(each.nameHash(), each.cursor().log().logId()), each));
+        evicted = saved.evicted();
+        saved.entries().forEach(this::put);
     }
 }

@@ -207,10 +207,6 @@ public final class LogState extends BatchIndex {
         return extras == null ? List.of() : List.copyOf(extras.cursors.unusedCopies());
     }
 
-    public synchronized boolean isUnusedCopy(String cursor) {
-        return extras != null && extras.cursors.unusedCopies().contains(cursor);
-    }
-
     /** Returns the summary of a cursor or queue, with stored times, or empty if there is none of that name. */
     public synchronized Optional<CursorSummary> summarize(String cursor) {
         Cursors own = extras == null ? null : extras.cursors;
@@ -221,11 +217,13 @@ public final class LogState extends BatchIndex {
         JobQueue queue = own.queues().get(cursor);
         return Optional.of(new CursorSummary(
                 ancestry(),
+                CursorSummary.hash(name()),
                 createdMs,
                 LogName.partitionNumber(name()),
                 endOffset(),
                 returnedEnd(),
                 queue == null ? state.offset() : queue.nextOffset(),
+                !own.unusedCopies().contains(cursor),
                 own.rereads().getOrDefault(cursor, List.of())));
     }
 

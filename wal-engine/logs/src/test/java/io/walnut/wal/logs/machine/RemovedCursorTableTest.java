@@ -76,7 +76,7 @@ class RemovedCursorTableTest {
         append(20);
         accept(new Command.Upgrade(StateVersion.latest()));
 
-        assertThat(removed("reader")).isEqualTo(new RemovedCursors(20, 0, 0, List.of()));
+        assertThat(removed("reader")).isEqualTo(new RemovedCursors(20, RemovedCursors.Evicted.NONE, List.of()));
         assertSurvivesAnImage("reader");
     }
 
@@ -92,7 +92,7 @@ class RemovedCursorTableTest {
         assertThat(removed("oldest").entries()).hasSize(1);
 
         move("newest", 9, Command.NO_CURSOR);
-        assertThat(removed("oldest")).isEqualTo(new RemovedCursors(0, 20, 0, List.of()));
+        assertThat(removed("oldest")).isEqualTo(new RemovedCursors(0, new RemovedCursors.Evicted(20, 0, 0), List.of()));
         assertThat(removed("reader-1").entries()).hasSize(1);
         assertSurvivesAnImage("newest");
     }

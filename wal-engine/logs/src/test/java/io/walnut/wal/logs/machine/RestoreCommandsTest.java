@@ -147,7 +147,7 @@ class RestoreCommandsTest {
             apply(state, new Command.Import(60, List.of(batch(3)), List.of(60L)));
             assertThat(finish(state, bytes -> bytes)).isInstanceOf(Result.Done.class);
         }
-        assertThat(state.backlogs().isUnusedCopy(3, "q")).isEqualTo(afterUpgrade);
+        assertThat(state.backlogs().summarize(3, "q").orElseThrow().used()).isNotEqualTo(afterUpgrade);
     }
 
     @Test

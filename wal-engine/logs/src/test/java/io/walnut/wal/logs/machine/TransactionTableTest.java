@@ -469,6 +469,6 @@ class TransactionTableTest {
                                 + "01" + "00016b" + "000176" // the access table
                                 + "00" // the marks of backups
                                 + "00" // the former names
-                                + "00000000"); // the removed cursors
+                                + "0000000000"); // the removed cursors
     }
 }

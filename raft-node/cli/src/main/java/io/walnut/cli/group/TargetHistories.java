@@ -1,0 +1,83 @@
+package io.walnut.cli.group;
+
+import com.google.common.cache.Cache;
+import com.google.common.cache.CacheBuilder;
+import com.google.common.collect.Iterables;
+import com.google.common.hash.HashCode;
+import com.google.common.hash.Hasher;
+import com.google.common.hash.Hashing;
+import io.walnut.client.Record;
+import io.walnut.client.StoredRecord;
+import io.walnut.client.TopicRecord;
+import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
+import java.nio.ByteBuffer;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.Map;
+
+/**
+ * Compares records with the histories of their keys in the target of a replay. A record that was replayed into a log for retries does not say
+ * where it came from, so only its content shows that a second replay would bring it back.
+ */
+final class TargetHistories {
+    private static final int MAX_COMPARED = 100_000;
+    private static final int MAX_CACHED = 5 * MAX_COMPARED;
+
+    private final Walnut walnut;
+    private final String target;
+
+    /** For each key, when each content was first appended, in milliseconds. */
+    private final Cache<ByteBuffer, Map<HashCode, Long>> byKey = CacheBuilder.newBuilder()
+            .concurrencyLevel(1)
+            .maximumWeight(MAX_CACHED)
+            .<ByteBuffer, Map<HashCode, Long>>weigher((key, history) -> 2 + key.remaining() / 64 + history.size())
+            .build();
+
+    private boolean isReadable = true;
+
+    /** @param target a log or topic that indexes its keys */
+    TargetHistories(Walnut walnut, String target) {
+        this.walnut = walnut;
+        this.target = target;
+    }
+
+    /** Returns whether an identical record was appended up to a time. The record must have a key. */
+    boolean hadIdentical(Record record, Instant time) {
+        Map<HashCode, Long> history =
+                byKey.asMap().computeIfAbsent(ByteBuffer.wrap(record.key().orElseThrow()), this::read);
+        return history.getOrDefault(content(record), Long.MAX_VALUE) <= time.toEpochMilli();
+    }
+
+    /** Returns false once the operator has been denied a history. It then counts as empty. */
+    boolean isReadable() {
+        return isReadable;
+    }
+
+    private Map<HashCode, Long> read(ByteBuffer key) {
+        Map<HashCode, Long> history = new HashMap<>();
+        if (isReadable) {
+            try {
+                for (TopicRecord each :
+                        Iterables.limit(walnut.history(target, key.array()).readBackwards(), MAX_COMPARED)) {
+                    StoredRecord stored = each.record();
+                    history.merge(content(stored.record()), stored.timestamp().toEpochMilli(), Math::min);
+                }
+            } catch (WalnutException.PermissionDenied e) {
+                isReadable = false;
+            }
+        }
+        return history;
+    }
+
+    private static HashCode content(Record record) {
+        Hasher hasher =
+                Hashing.murmur3_128().newHasher().putInt(record.value().length).putBytes(record.value());
+        LetterOrigins.headers(record)
+                .forEach(header -> hasher.putInt(header.getKey().length())
+                        .putUnencodedChars(header.getKey())
+                        .putInt(header.getValue().remaining())
+                        .putBytes(header.getValue()));
+        return hasher.hash();
+    }
+}
