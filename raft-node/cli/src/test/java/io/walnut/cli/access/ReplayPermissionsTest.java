@@ -16,6 +16,7 @@ import io.walnut.node.net.FreePorts;
 import io.walnut.node.security.SecureCluster;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -133,8 +134,32 @@ class ReplayPermissionsTest {
     }
 
     @Test
+    void workInACopyOfAHiddenLogNeedsADecisionAlsoAfterThePurge(@TempDir Path backups) throws Exception {
+        admin.java.createLogIfAbsent("retries");
+        admin.java.createLog("narrow-copied");
+        admin.java.createLog("secret");
+        admin.java.append("secret", Record.of("forged".getBytes(UTF_8)));
+        admin.java.commitCursor("secret", "secret", 0);
+        admin.command("backup create " + backups);
+        admin.command("backup restore-log " + backups + " secret --as secret.copy");
+        Instant restored = Instant.now();
+        await(() -> Instant.now().isAfter(restored.plusMillis(1)));
+        admin.java.append("narrow-copied", forgedLetter("secret", "secret"));
+        String replay = "group replay secret narrow-copied --to retries --dry-run";
+        assertThat(user.command(replay)).contains("retries=1");
+
+        admin.java.commitCursor("secret.copy", "secret", 1);
+        assertThatThrownBy(() -> user.command(replay)).hasMessageContaining("a log that you may not see");
+        for (String log : List.of("secret.copy", "secret")) {
+            admin.java.delete(log);
+            admin.java.purge(admin.java.listDeleted(log).getFirst());
+            assertThatThrownBy(() -> user.command(replay)).hasMessageContaining("a log that you may not see");
+        }
+    }
+
+    @Test
     void aMoveInALogThatTheOperatorCannotSeeNeedsADecision() throws Exception {
-        admin.java.createLog("retries");
+        admin.java.createLogIfAbsent("retries");
         admin.java.createLog("narrow-letters");
         admin.java.createLog("unseen");
         admin.java.append("unseen", Record.of("forged".getBytes(UTF_8)));

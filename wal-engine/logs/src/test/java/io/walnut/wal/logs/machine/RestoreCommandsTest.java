@@ -151,6 +151,19 @@ class RestoreCommandsTest {
     }
 
     @Test
+    void anUnusedCopyKeepsItsMovesWhenItIsRemoved() throws Exception {
+        LogStateMachine state = beforeTheLastStep();
+        finish(state, bytes -> bytes);
+        String name = state.logs().describe(4).orElseThrow().name();
+        apply(state, new Command.CommitCursor(name, 4, "reader", Command.NO_CURSOR));
+
+        assertThat(state.backlogs().removed("reader").entries()).singleElement().satisfies(entry -> {
+            assertThat(entry.isWorkInCopy()).isFalse();
+            assertThat(entry.cursor().rereads()).containsExactly(new Reread(0, 9));
+        });
+    }
+
+    @Test
     void aRestoredCursorCountsAsMovedBack() throws Exception {
         LogStateMachine state = beforeTheLastStep();
         finish(state, bytes -> bytes);
