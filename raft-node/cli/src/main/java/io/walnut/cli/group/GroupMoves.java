@@ -1,6 +1,5 @@
 package io.walnut.cli.group;
 
-import io.walnut.cli.group.OtherLogs.PossibleLog;
 import io.walnut.cli.log.RawDetails;
 import io.walnut.client.ConsumerGroups;
 import io.walnut.client.DeadLetter;
@@ -10,14 +9,12 @@ import io.walnut.client.Record;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
-import io.walnut.wal.logs.LogName;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
-import java.util.stream.Collectors;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -107,41 +104,57 @@ final class GroupMoves {
                 || (!readsLogOf(letter, stored) && otherLogs().beginAfter(stored.timestamp()));
     }
 
-    /**
-     * Returns what the letters of one record have in common besides their offset and content, even if their log is gone, renamed or copied.
-     * Empty if the name of the letter's log says it all. There are several values if the letter may be from several logs.
-     */
-    Set<String> identify(DeadLetter letter, StoredRecord stored) {
-        if (readsLogOf(letter, stored)
-                && !otherLogs().hasReturned(letter.log(), letter)
-                && !otherLogs().hasWorkInCopy(letter)) {
-            return Set.of();
-        }
-        int partition = LogName.partitionNumber(letter.log());
-        return possibleLogs(letter, stored)
-                .map(log -> log.createdMs() + (log.isShared() ? " " + partition : "/" + letter.log()))
-                .collect(Collectors.toSet());
+    /** Returns whether a replay of a letter needs the operator's decision for any reason but an unknown move. */
+    boolean isInDoubt(DeadLetter letter, StoredRecord stored) {
+        return wasMovedBack(letter, stored)
+                || hasWorkedInCopy(letter, stored)
+                || mayHaveProcessedBeforeRemoval(letter, stored)
+                || mayBeEvicted(letter, stored)
+                || mayHaveHiddenMove(letter, stored)
+                || wasMovedBackElsewhere(letter, stored);
     }
 
-    /** Returns the logs that may be that of a letter, except for those about which the cluster tells nothing. */
-    private Stream<PossibleLog> possibleLogs(DeadLetter letter, StoredRecord stored) {
-        boolean reads = readsLogOf(letter, stored);
-        if (reads && !(otherLogs().hasReturned(letter.log(), letter) && mayHaveProcessed(letter, stored))) {
-            return Stream.of(shared(letter.log()));
+    /** Returns whether the group reads the letter's log, and no other log can have had that name since the letter. */
+    boolean isNameReliable(DeadLetter letter, StoredRecord stored) {
+        return readsLogOf(letter, stored)
+                && !otherLogs().returned().contains(letter.log())
+                && !hasYoungerRecord(letter, stored);
+    }
+
+    /** A copy of an empty log does not count as returned. */
+    private boolean hasYoungerRecord(DeadLetter letter, StoredRecord stored) {
+        try {
+            return read(letter.log(), letter.offset())
+                    .filter(found -> found.offset() == letter.offset()
+                            && found.timestamp().isAfter(stored.timestamp()))
+                    .isPresent();
+        } catch (WalnutException.OffsetBeyondEnd | WalnutException.PermissionDenied e) {
+            return false;
+        }
+    }
+
+    /** For a log that the group no longer reads: returns the time up to which letters with its name are known to be from it. */
+    Optional<Instant> nameKnownUntil(DeadLetter letter, StoredRecord stored) {
+        return readsLogOf(letter, stored)
+                ? Optional.empty()
+                : otherLogs().known(letter, stored.timestamp()).map(log -> Instant.ofEpochMilli(log.endMs()));
+    }
+
+    /** Returns the times of creation of the logs that may be that of a letter, except for those about which the cluster tells nothing. */
+    private LongStream creationsOfPossibleLogs(DeadLetter letter, StoredRecord stored) {
+        if (readsLogOf(letter, stored)
+                && !(otherLogs().hasReturned(letter.log(), letter) && mayHaveProcessed(letter, stored))) {
+            return LongStream.of(createdAt(letter.log()).toEpochMilli());
         }
         return otherLogs()
                 .known(letter, stored.timestamp())
-                .map(Stream::of)
-                .orElseGet(() -> Stream.concat(
-                        otherLogs().possible(letter, stored.timestamp()),
+                .map(log -> LongStream.of(log.createdMs()))
+                .orElseGet(() -> LongStream.concat(
+                        otherLogs().possible(letter, stored.timestamp()).mapToLong(OtherLogs.FormerLog::createdMs),
                         otherLogs().returned().stream()
                                 .filter(log ->
                                         otherLogs().hasReturned(log, letter) && hasKnownMove(log, letter, stored))
-                                .map(this::shared)));
-    }
-
-    private PossibleLog shared(String log) {
-        return new PossibleLog(createdAt(log).toEpochMilli(), true);
+                                .mapToLong(log -> createdAt(log).toEpochMilli())));
     }
 
     private OtherLogs otherLogs() {
@@ -168,10 +181,27 @@ final class GroupMoves {
                 .orElseGet(() -> mayBeRenamed || isCopyOrOriginal(log, letter, stored));
     }
 
+    /** Returns whether nothing shows if a log has had the letter's record: it cannot be compared, and the letter's log is unknown. */
+    boolean isUnclearIfHeld(String log, DeadLetter letter, StoredRecord stored, Record record) {
+        return !readsLogOf(letter, stored)
+                && mayBeLogOf(log, letter, stored)
+                && otherLogs().mayBeUnlisted(letter, stored.timestamp())
+                && !hasOtherCreationThan(log, letter, stored)
+                && hasRecord(log, letter.offset(), record).isEmpty();
+    }
+
+    /** Returns whether the letter's log still exists, and is neither a copy nor the original of a log. */
+    private boolean hasOtherCreationThan(String log, DeadLetter letter, StoredRecord stored) {
+        try {
+            return isFromCurrentLog(letter, stored) && !createdAt(letter.log()).equals(createdAt(log));
+        } catch (WalnutException.LogNotFound | WalnutException.InvalidRequest e) {
+            return false;
+        }
+    }
+
     /** For a letter whose log the group no longer reads. A copy keeps the time of creation. */
     private boolean mayBeFormerLog(String log, DeadLetter letter, StoredRecord stored) {
-        return otherLogs().mayBeUnlisted(letter, stored.timestamp())
-                || (isReadByGroup(log) && otherLogs().canHaveHeld(log, letter, stored.timestamp()))
+        return (isReadByGroup(log) && otherLogs().canHaveHeld(log, letter, stored.timestamp()))
                 || isAsOldAsPossibleLog(log, letter, stored);
     }
 
@@ -185,7 +215,7 @@ final class GroupMoves {
 
     private boolean isAsOldAsPossibleLog(String log, DeadLetter letter, StoredRecord stored) {
         long createdMs = createdAt(log).toEpochMilli();
-        return possibleLogs(letter, stored).anyMatch(each -> each.createdMs() == createdMs);
+        return creationsOfPossibleLogs(letter, stored).anyMatch(each -> each == createdMs);
     }
 
     private boolean mayBeMovedCopy(String log, DeadLetter letter, StoredRecord stored) {
@@ -226,9 +256,8 @@ final class GroupMoves {
 
     /** Empty if the log no longer has a record at that offset, or the operator may not read it. */
     private Optional<Boolean> hasRecord(String log, long offset, Record record) {
-        try (LogReader reader = walnut.read(
-                log, ReadOptions.from(Math.max(0, offset)).max(1).skipTrimmed().skipLost())) {
-            StoredRecord found = reader.next();
+        try {
+            StoredRecord found = read(log, offset).orElse(null);
             if (found != null && found.offset() == offset) {
                 return Optional.of(isCopy(record, found));
             }
@@ -237,6 +266,14 @@ final class GroupMoves {
             return Optional.of(false);
         } catch (WalnutException.PermissionDenied e) {
             return Optional.empty();
+        }
+    }
+
+    /** Returns the first record of a log from an offset on. */
+    private Optional<StoredRecord> read(String log, long offset) {
+        try (LogReader reader = walnut.read(
+                log, ReadOptions.from(Math.max(0, offset)).max(1).skipTrimmed().skipLost())) {
+            return Optional.ofNullable(reader.next());
         }
     }
 
@@ -292,7 +329,7 @@ final class GroupMoves {
         return positions;
     }
 
-    /** Returns whether the log that a letter names already existed when the letter was written. The group must have a position there. */
+    /** Returns whether the log that a letter names already existed when the letter was written. That log must exist. */
     boolean isFromCurrentLog(DeadLetter letter, StoredRecord stored) {
         return !createdAt(letter.log()).isAfter(stored.timestamp());
     }

@@ -20,7 +20,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -45,14 +44,13 @@ final class GroupReplayCommand extends LetterCommand {
     @Option(
             names = "--force",
             description =
-                    "Replay even into a log that is compacted, has other consumers, or has an identical record. Includes --skip, except for"
+                    "Replay even into a log that is compacted or has other consumers, and even what only looks like a repeat. Includes --skip, except for"
                             + " the letters that --log would allow, or that have a malformed due time.")
     boolean force;
 
     private long unchecked;
     private long doubtful;
     private boolean comparesLetters = true;
-    private @Nullable TargetHistories histories;
 
     /**
      * A record to replay.
@@ -71,6 +69,10 @@ final class GroupReplayCommand extends LetterCommand {
         }
     }
 
+    private interface Comparison {
+        boolean findsLaterLetter() throws BadInputException;
+    }
+
     GroupReplayCommand(Terminal terminal) {
         super(terminal, "replay");
     }
@@ -84,18 +86,18 @@ final class GroupReplayCommand extends LetterCommand {
                         .anyMatch(log -> target.logs().contains(log.log().name()))) {
             throw new BadInputException("--to names the dead-letter log itself; expected another log");
         }
-        histories = to == null || force ? null : new TargetHistories(walnut, to);
+        var histories = new TargetHistories(walnut);
         var origins = new LetterOrigins(walnut, group, letters, named);
         run(logs.stream()
-                .map(log -> new LogReplay(walnut, origins, log, target))
+                .map(log -> new LogReplay(walnut, origins, histories, log, target))
                 .toList());
         if (doubtful > 0) {
             warn("letters from before the upgrade to 0.6.0 was finalized, which could not be checked for a later seek: "
                     + doubtful);
         }
-        if (histories != null && !histories.isReadable()) {
-            warn("you may not read '" + to + "', so the letters were not compared with the histories of their keys");
-        }
+        histories
+                .refusal()
+                .ifPresent(reason -> warn("the letters were not compared with the histories of their keys: " + reason));
         if (unchecked > 0) {
             warn("letters that could not be compared with their records, which are gone or not readable: " + unchecked);
         }
@@ -127,6 +129,7 @@ final class GroupReplayCommand extends LetterCommand {
 
     private final class LogReplay extends Pass {
         private final LetterOrigins origins;
+        private final TargetHistories histories;
         private final GroupMoves moves;
         private final @Nullable PartitionedLog target;
         private final boolean compactedTarget;
@@ -136,9 +139,15 @@ final class GroupReplayCommand extends LetterCommand {
         private final List<Original> pending = new ArrayList<>();
         private long pendingBytes;
 
-        LogReplay(Walnut walnut, LetterOrigins origins, LogDetails log, @Nullable PartitionedLog target) {
+        LogReplay(
+                Walnut walnut,
+                LetterOrigins origins,
+                TargetHistories histories,
+                LogDetails log,
+                @Nullable PartitionedLog target) {
             super(walnut, log);
             this.origins = origins;
+            this.histories = histories;
             this.moves = new GroupMoves(walnut, group, name);
             this.target = target;
             this.compactedTarget = target != null
@@ -161,6 +170,7 @@ final class GroupReplayCommand extends LetterCommand {
             if (moves.mayHaveUnknownMove(letter, stored)) {
                 checkUnknownMoves();
             }
+            requireNoLaterLookalike(letter, stored);
             if (pending.size() == STEP_RECORDS || pendingBytes + original.sizeBytes() > STEP_BYTES) {
                 flush(stored.offset());
             }
@@ -213,23 +223,38 @@ final class GroupReplayCommand extends LetterCommand {
         /** A refused letter that {@code --before-time} leaves out may be skipped later. */
         @Override
         boolean replacesEarlierLetters(DeadLetter letter, StoredRecord stored) {
-            return isBeforeLimit(stored) || !moves.wasMovedBack(letter, stored);
+            return isBeforeLimit(stored) || !moves.isInDoubt(letter, stored);
         }
 
-        @Override
-        Set<String> identify(DeadLetter letter, StoredRecord stored) {
-            return moves.identify(letter, stored);
+        /** Returns whether a later letter is certain to stand for the same record. */
+        private boolean hasLaterLetter(DeadLetter letter, StoredRecord stored, Original original) {
+            if (moves.mayHaveProcessed(letter, stored) && moves.isNameReliable(letter, stored)) {
+                BooleanSupplier recordExists = () -> !original.holder.equals(name) || moves.hasRecord(letter, stored);
+                return compare(() -> isSuperseded(letter, stored, recordExists));
+            }
+            return moves.nameKnownUntil(letter, stored)
+                    .filter(end ->
+                            moves.isInDoubt(letter, stored) && compare(() -> isSupersededBefore(end, letter, stored)))
+                    .isPresent();
+        }
+
+        /** If a log is gone, renamed or copied, a later letter may or may not stand for the same record. Only the operator can tell. */
+        private void requireNoLaterLookalike(DeadLetter letter, StoredRecord stored) throws BadLetterException {
+            if (!force
+                    && (moves.mayHaveProcessed(letter, stored) || moves.isInDoubt(letter, stored))
+                    && (!moves.isNameReliable(letter, stored) || moves.hasWorkedInCopy(letter, stored))
+                    && compare(() -> hasLaterLookalike(letter, stored))) {
+                throw new BadLetterException(
+                        "a later letter has the same offset and content, and may stand for the same record in a log that was renamed, restored or copied",
+                        "add --force to use this letter all the same",
+                        "repeated");
+            }
         }
 
         /** Earlier releases replayed any number of letters, so too many to compare are no reason to refuse. */
-        private boolean hasLaterLetter(DeadLetter letter, StoredRecord stored, Original original) {
-            BooleanSupplier recordExists = () -> !original.holder.equals(name) || moves.hasRecord(letter, stored);
+        private boolean compare(Comparison comparison) {
             try {
-                return comparesLetters
-                        && ((moves.mayHaveProcessed(letter, stored)
-                                        && moves.isFromCurrentLog(letter, stored)
-                                        && isSuperseded(letter, stored, recordExists))
-                                || isSupersededByIdentity(letter, stored));
+                return comparesLetters && comparison.findsLaterLetter();
             } catch (BadInputException e) {
                 warn("there are too many letters to compare, so a record that has failed twice is appended twice");
                 comparesLetters = false;
@@ -279,7 +304,23 @@ final class GroupReplayCommand extends LetterCommand {
                         "use 'walnut group redeliver' while the log has the record, or replay into another log with --to",
                         "history");
             }
-            if (histories != null && histories.hadIdentical(original.record, stored.timestamp())) {
+            if (target != null && !force) {
+                requireNoSuspectedRepeat(letter, stored, original.record, destination);
+            }
+        }
+
+        private void requireNoSuspectedRepeat(DeadLetter letter, StoredRecord stored, Record record, String destination)
+                throws BadLetterException {
+            List<String> logs = logsOfHistory(destination);
+            if (logs.stream().anyMatch(log -> moves.isUnclearIfHeld(log, letter, stored, record))) {
+                throw new BadLetterException(
+                        "log '" + to
+                                + "' keeps the history of its keys, and may have had that record, which is trimmed or not readable there",
+                        "replay into another log with --to, or add --force if that log is neither the letter's, nor a copy or the original of it",
+                        "history");
+            }
+            String history = logs.size() == 1 ? destination : withoutPartition(destination);
+            if (!compactedTarget && histories.hadIdentical(history, record, stored.timestamp())) {
                 throw new BadLetterException(
                         "the history of its key in log '" + to
                                 + "' already has an identical record, from which an earlier replay may have copied it",

@@ -14,18 +14,18 @@ import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import java.nio.charset.StandardCharsets;
+import java.time.Instant;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
-import java.util.function.BiFunction;
 import java.util.function.BiPredicate;
 import java.util.function.BinaryOperator;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
-import java.util.stream.Stream;
 
 /**
  * Knows the last letter of each record. A group that is moved back can give a record up a second time, and using both letters would repeat
@@ -45,7 +45,7 @@ final class LastLetters {
     private final Map<Map.Entry<String, Long>, Place> lastByOffset = new HashMap<>();
 
     private final BiPredicate<DeadLetter, StoredRecord> counts;
-    private final BiFunction<DeadLetter, StoredRecord, Set<String>> identities;
+    private final boolean comparesNames;
 
     private record Place(long timeMs, String log, long offset) {
         Place(String log, StoredRecord letter) {
@@ -53,16 +53,16 @@ final class LastLetters {
         }
     }
 
-    /** @param identities returns what identifies the log of a letter besides its name; see {@link GroupMoves#identify} */
+    /** @param comparesNames false to take letters with equal offsets and content for those of one record, whatever logs they name */
     LastLetters(
             Walnut walnut,
             String group,
             List<LogDetails> logs,
-            BiPredicate<DeadLetter, StoredRecord> counts,
-            BiFunction<DeadLetter, StoredRecord, Set<String>> identities)
+            boolean comparesNames,
+            BiPredicate<DeadLetter, StoredRecord> counts)
             throws BadInputException {
         this.counts = counts;
-        this.identities = identities;
+        this.comparesNames = comparesNames;
         Set<String> named = new HashSet<>();
         for (LogDetails log : logs) {
             named.add(log.log().name());
@@ -106,8 +106,7 @@ final class LastLetters {
             return; // the command reports it when it gets there
         }
         if (letter.group().equals(group) && counts.test(letter, stored)) {
-            Stream.concat(Stream.of(record(letter.log(), letter, stored)), byIdentity(letter, stored))
-                    .forEach(record -> last.merge(record, new Place(log, stored), BinaryOperator.maxBy(BY_TIME)));
+            last.merge(record(letter, stored), new Place(log, stored), BinaryOperator.maxBy(BY_TIME));
             if (!letter.complete() || lastByOffset.containsKey(origin(letter))) {
                 lastByOffset.merge(origin(letter), new Place(log, stored), BinaryOperator.maxBy(BY_TIME));
             }
@@ -121,22 +120,16 @@ final class LastLetters {
     /** @param recordExists whether the record is still in its log. Otherwise an incomplete letter cannot replace a complete one */
     boolean hasLater(DeadLetter letter, String log, StoredRecord stored, BooleanSupplier recordExists) {
         var own = new Place(log, stored);
-        return BY_TIME.compare(last.getOrDefault(record(letter.log(), letter, stored), own), own) > 0
+        return BY_TIME.compare(last.getOrDefault(record(letter, stored), own), own) > 0
                 || (BY_TIME.compare(lastByOffset.getOrDefault(origin(letter), own), own) > 0
                         && (!letter.complete() || recordExists.getAsBoolean()));
     }
 
-    /** Like {@link #hasLater}, for a letter whose log is gone, renamed or copied. */
-    boolean hasLaterByIdentity(DeadLetter letter, String log, StoredRecord stored) {
-        var own = new Place(log, stored);
-        return byIdentity(letter, stored).anyMatch(record -> BY_TIME.compare(last.getOrDefault(record, own), own) > 0);
-    }
-
-    /** No name of a log begins with a space. An incomplete letter has too little in common with others. */
-    private Stream<HashCode> byIdentity(DeadLetter letter, StoredRecord stored) {
-        return letter.complete()
-                ? identities.apply(letter, stored).stream().map(identity -> record(" " + identity, letter, stored))
-                : Stream.empty();
+    /** Returns the time of the last letter with the content of this one, unless that is this one. */
+    Optional<Instant> laterTime(DeadLetter letter, String log, StoredRecord stored) {
+        return Optional.ofNullable(last.get(record(letter, stored)))
+                .filter(place -> BY_TIME.compare(place, new Place(log, stored)) > 0)
+                .map(place -> Instant.ofEpochMilli(place.timeMs));
     }
 
     private static Map.Entry<String, Long> origin(DeadLetter letter) {
@@ -144,10 +137,10 @@ final class LastLetters {
     }
 
     /** Includes the content, so that a letter which does not match its record cannot take the place of one that does. */
-    private static HashCode record(String origin, DeadLetter letter, StoredRecord stored) {
+    private HashCode record(DeadLetter letter, StoredRecord stored) {
         Hasher hasher = Hashing.sha256().newHasher().putLong(letter.offset()).putBoolean(letter.complete());
         Consumer<byte[]> field = bytes -> hasher.putInt(bytes.length).putBytes(bytes);
-        field.accept(origin.getBytes(StandardCharsets.UTF_8));
+        field.accept((comparesNames ? letter.log() : "").getBytes(StandardCharsets.UTF_8));
         field.accept(stored.value());
         hasher.putBoolean(stored.key().isPresent());
         stored.key().ifPresent(field);

@@ -24,7 +24,6 @@ import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -97,6 +96,7 @@ abstract class LetterCommand extends ClientCommand {
     private final Map<String, Long> targets = new TreeMap<>();
     private List<LogDetails> letterLogs = List.of();
     private @Nullable LastLetters lastLetters;
+    private @Nullable LastLetters lastOfAnyLog;
     private @Nullable String otherGroup;
     private long done;
     private long skipped;
@@ -193,10 +193,21 @@ abstract class LetterCommand extends ClientCommand {
             return countIfSuperseded(lastLetters().hasLater(letter, name, stored, recordExists));
         }
 
-        /** Like {@link #isSuperseded}, for a letter whose log is gone, renamed or copied. */
-        final boolean isSupersededByIdentity(DeadLetter letter, StoredRecord stored) throws BadInputException {
-            return !identify(letter, stored).isEmpty()
-                    && countIfSuperseded(lastLetters().hasLaterByIdentity(letter, name, stored));
+        /** Like {@link #isSuperseded}, for a letter whose log has had its name only up to a time. */
+        final boolean isSupersededBefore(Instant end, DeadLetter letter, StoredRecord stored) throws BadInputException {
+            return countIfSuperseded(letter.complete()
+                    && lastLetters()
+                            .laterTime(letter, name, stored)
+                            .filter(time -> !time.isAfter(end))
+                            .isPresent());
+        }
+
+        /** Returns whether a later letter of any log has the same offset and content. That need not be the same record. */
+        final boolean hasLaterLookalike(DeadLetter letter, StoredRecord stored) throws BadInputException {
+            if (lastOfAnyLog == null) {
+                lastOfAnyLog = new LastLetters(walnut, group, letterLogs, false, (_, _) -> true);
+            }
+            return lastOfAnyLog.hasLater(letter, name, stored, () -> true);
         }
 
         private boolean countIfSuperseded(boolean hasLater) {
@@ -206,14 +217,9 @@ abstract class LetterCommand extends ClientCommand {
 
         private LastLetters lastLetters() throws BadInputException {
             if (lastLetters == null) {
-                lastLetters = new LastLetters(walnut, group, letterLogs, this::replacesEarlierLetters, this::identify);
+                lastLetters = new LastLetters(walnut, group, letterLogs, true, this::replacesEarlierLetters);
             }
             return lastLetters;
-        }
-
-        /** See {@link GroupMoves#identify}. */
-        Set<String> identify(DeadLetter letter, StoredRecord stored) {
-            return Set.of();
         }
 
         /** Throws unless the operator accepts letters whose records the group may have processed since. */

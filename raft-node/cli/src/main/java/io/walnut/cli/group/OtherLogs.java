@@ -93,37 +93,40 @@ final class OtherLogs {
     }
 
     /**
-     * A log from which a letter may be.
+     * A log that the group no longer reads.
      *
-     * @param isShared whether its record may have had letters under other names too
+     * @param endMs when it was deleted, or the group removed from it
      */
-    record PossibleLog(long createdMs, boolean isShared) {
-        static PossibleLog of(DeletedLog log, DeadLetter letter) {
-            return new PossibleLog(log.getCreatedMs(), log.getHasReturned() || letter.offset() < log.getSharedEnd());
+    record FormerLog(long createdMs, long endMs, boolean hasReturned) {
+        static FormerLog of(DeletedLog log) {
+            return new FormerLog(log.getCreatedMs(), log.getDeletedMs(), log.getHasReturned());
         }
 
-        static PossibleLog of(RemovedPosition at, DeadLetter letter) {
-            return new PossibleLog(at.getCreatedMs(), at.getHasReturned() || letter.offset() < at.getSharedEnd());
+        static FormerLog of(RemovedPosition at) {
+            return new FormerLog(at.getCreatedMs(), at.getRemovedMs(), at.getHasReturned());
         }
     }
 
     /** Returns the former log that is known to be that of a letter. */
-    Optional<PossibleLog> known(DeadLetter letter, Instant written) {
-        return knownDeleted(letter, written)
-                .map(log -> PossibleLog.of(log, letter))
-                .or(() -> removed.known(letter, written).map(at -> PossibleLog.of(at, letter)));
+    Optional<FormerLog> known(DeadLetter letter, Instant written) {
+        long writtenMs = written.toEpochMilli();
+        return deletedAs(letter).stream()
+                .filter(log -> log.getNamedMs() < writtenMs && writtenMs < log.getDeletedMs())
+                .findAny()
+                .map(FormerLog::of)
+                .or(() -> removed.known(letter, written).map(FormerLog::of));
     }
 
     /** Returns the former logs that may be that of a letter. */
-    Stream<PossibleLog> possible(DeadLetter letter, Instant written) {
+    Stream<FormerLog> possible(DeadLetter letter, Instant written) {
         long writtenMs = written.toEpochMilli();
         return Stream.concat(
                 answer.getDeletedList().stream()
                         .filter(log -> log.getCreatedMs() <= writtenMs && writtenMs <= log.getDeletedMs())
                         .filter(log ->
                                 writtenMs <= log.getNamedMs() || log.getName().equals(letter.log()))
-                        .map(log -> PossibleLog.of(log, letter)),
-                removed.possible(letter, written).map(at -> PossibleLog.of(at, letter)));
+                        .map(FormerLog::of),
+                removed.possible(letter, written).map(FormerLog::of));
     }
 
     /** Returns whether the group has worked in a copy or in the original of the log that now has the name in a letter. */
@@ -153,19 +156,7 @@ final class OtherLogs {
 
     /** Returns whether a letter is from a former log that has never had another name, and is no copy. Only its copies have its records. */
     private boolean isFromKnownLog(DeadLetter letter, Instant written) {
-        return knownDeleted(letter, written)
-                        .filter(log -> !log.getHasReturned())
-                        .isPresent()
-                || removed.known(letter, written)
-                        .filter(at -> !at.getHasReturned())
-                        .isPresent();
-    }
-
-    private Optional<DeletedLog> knownDeleted(DeadLetter letter, Instant written) {
-        long writtenMs = written.toEpochMilli();
-        return deletedAs(letter).stream()
-                .filter(log -> log.getNamedMs() < writtenMs && writtenMs < log.getDeletedMs())
-                .findAny();
+        return known(letter, written).filter(log -> !log.hasReturned).isPresent();
     }
 
     private List<DeletedLog> deletedAs(DeadLetter letter) {

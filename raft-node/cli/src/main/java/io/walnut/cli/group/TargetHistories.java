@@ -15,6 +15,8 @@ import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Compares records with the histories of their keys in the target of a replay. A record that was replayed into a log for retries does not say
@@ -25,7 +27,6 @@ final class TargetHistories {
     private static final int MAX_CACHED = 5 * MAX_COMPARED;
 
     private final Walnut walnut;
-    private final String target;
 
     /** For each key, when each content was first appended, in milliseconds. */
     private final Cache<ByteBuffer, Map<HashCode, Long>> byKey = CacheBuilder.newBuilder()
@@ -34,37 +35,39 @@ final class TargetHistories {
             .<ByteBuffer, Map<HashCode, Long>>weigher((key, history) -> 2 + key.remaining() / 64 + history.size())
             .build();
 
-    private boolean isReadable = true;
+    private @Nullable String refusal;
 
-    /** @param target a log or topic that indexes its keys */
-    TargetHistories(Walnut walnut, String target) {
+    TargetHistories(Walnut walnut) {
         this.walnut = walnut;
-        this.target = target;
     }
 
-    /** Returns whether an identical record was appended up to a time. The record must have a key. */
-    boolean hadIdentical(Record record, Instant time) {
+    /**
+     * Returns whether an identical record was appended up to a time. The record must have a key.
+     *
+     * @param target a log or topic that keeps histories; the same in every call
+     */
+    boolean hadIdentical(String target, Record record, Instant time) {
         Map<HashCode, Long> history =
-                byKey.asMap().computeIfAbsent(ByteBuffer.wrap(record.key().orElseThrow()), this::read);
+                byKey.asMap().computeIfAbsent(ByteBuffer.wrap(record.key().orElseThrow()), key -> read(target, key));
         return history.getOrDefault(content(record), Long.MAX_VALUE) <= time.toEpochMilli();
     }
 
-    /** Returns false once the operator has been denied a history. It then counts as empty. */
-    boolean isReadable() {
-        return isReadable;
+    /** Returns why the cluster has refused to read a history. From then on, all of them count as empty. */
+    Optional<String> refusal() {
+        return Optional.ofNullable(refusal);
     }
 
-    private Map<HashCode, Long> read(ByteBuffer key) {
+    private Map<HashCode, Long> read(String target, ByteBuffer key) {
         Map<HashCode, Long> history = new HashMap<>();
-        if (isReadable) {
+        if (refusal == null) {
             try {
                 for (TopicRecord each :
                         Iterables.limit(walnut.history(target, key.array()).readBackwards(), MAX_COMPARED)) {
                     StoredRecord stored = each.record();
                     history.merge(content(stored.record()), stored.timestamp().toEpochMilli(), Math::min);
                 }
-            } catch (WalnutException.PermissionDenied e) {
-                isReadable = false;
+            } catch (WalnutException.PermissionDenied | WalnutException.Refused e) {
+                refusal = String.valueOf(e.getMessage());
             }
         }
         return history;

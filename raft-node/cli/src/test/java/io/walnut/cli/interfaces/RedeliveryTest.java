@@ -503,8 +503,60 @@ class RedeliveryTest {
             default -> {}
         }
         walnut.createLog(name + ".retries");
-        ports.cli("", "group replay " + name + " " + name + ".dead --even-if-processed --to " + name + ".retries");
+        String replay = "group replay " + name + " " + name + ".dead --even-if-processed --to " + name + ".retries";
+        if (fate.equals("renamed")) {
+            assertThat(ports.run("", replay).err()).contains("a later letter has the same offset and content");
+            replay += " --skip-reason repeated";
+        }
+        ports.cli("", replay);
         assertThat(values(name + ".retries")).containsExactly("poison");
+    }
+
+    @Test
+    void theLetterOfADrillDoesNotDisplaceThatOfTheOriginal(@TempDir Path backups) throws Exception {
+        JobQueue queue = queueWithTimer("drilled", "poison");
+        ports.cli("", "backup create " + backups);
+        rejectOne(queue, "drilled.dead");
+        ports.cli("", "backup restore-log " + backups + " drilled --as drilled.copy");
+        JobQueue copy = walnut.queue("drilled.copy", "drilled");
+        copy.create(QueueSettings.DEFAULTS.withDeadLetterLog("drilled.copy.dead"));
+        rejectOne(copy, "drilled.copy.dead");
+
+        String replay = "group replay drilled drilled.dead --even-if-processed";
+        assertThat(ports.run("", replay).err()).contains("a later letter has the same offset and content");
+        ports.cli("", replay + " --force");
+        assertThat(values("drilled")).containsExactly("timer", "poison", "poison");
+    }
+
+    @Test
+    void aLetterBeforeTheLimitIsNotLeftOutForOneThatNeedsItsOwnDecision() throws Exception {
+        create("limited", LogSettings.KEEP_ALL, "poison");
+        failAll("limited");
+        awaitLaterTime();
+        failAgain("limited");
+        ports.cli("", "group seek limited 0");
+        walnut.groups().delete("limited");
+        walnut.createLog("limited.retries");
+
+        ports.cli(
+                "",
+                "group replay limited limited.dead --even-if-processed --force --to limited.retries --before-time "
+                        + records("limited.dead").getLast().timestamp());
+        assertThat(values("limited.retries")).containsExactly("poison");
+    }
+
+    @Test
+    void aReplayComparesTheWholeTopicAndSparesACompactedTarget() throws Exception {
+        walnut.partitioned("spread").create(2, LogSettings.KEEP_ALL.withIndexKeys(true));
+        walnut.append("spread/0", record("held"));
+        walnut.createLog(
+                "spread.table", LogSettings.KEEP_ALL.withIndexKeys(true).withCompactByKey(true));
+        create("roundabout", LogSettings.KEEP_ALL, "sold", "held");
+        failAll("roundabout");
+
+        String replay = "group replay roundabout roundabout.dead --dry-run --to ";
+        assertThat(ports.run("", replay + "spread/1").err()).contains("already has an identical record");
+        ports.cli("", replay + "spread.table");
     }
 
     @Test
