@@ -187,6 +187,7 @@ final class GroupService implements GroupServiceGrpc.AsyncService, BindableServi
                 .setHiddenMs(moves.hiddenMs())
                 .putAllReturnedEnds(moves.returnedEnds())
                 .putAllSharedEnds(moves.sharedEnds())
+                .putAllNamedMs(moves.namedMs())
                 .setRemovedSinceMs(moves.removed().sinceMs())
                 .setEvictedMs(moves.removed().evictedMs())
                 .setHiddenSharedEnd(moves.hiddenSharedEnd());
@@ -194,7 +195,7 @@ final class GroupService implements GroupServiceGrpc.AsyncService, BindableServi
                 .positions()
                 .forEach(position -> message.addRemovedBuilder()
                         .setNameHash(position.cursor().logNameHash())
-                        .setHasReturned(position.cursor().returnedEnd() > 0)
+                        .setHasReturned(position.cursor().hasReturned())
                         .setNamedMs(position.cursor().namedMs())
                         .setCreatedMs(position.cursor().createdMs())
                         .setRemovedMs(position.removedMs())

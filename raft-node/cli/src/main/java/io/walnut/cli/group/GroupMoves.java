@@ -116,21 +116,25 @@ final class GroupMoves {
 
     /** Returns whether the group reads the letter's log, and no other log can have had that name since the letter. */
     boolean isNameReliable(DeadLetter letter, StoredRecord stored) {
-        return readsLogOf(letter, stored)
-                && !otherLogs().returned().contains(letter.log())
-                && !hasYoungerRecord(letter, stored);
+        return readsLogOf(letter, stored) && otherLogs().wasNamedBefore(letter.log(), stored.timestamp());
     }
 
-    /** A copy of an empty log does not count as returned. */
-    private boolean hasYoungerRecord(DeadLetter letter, StoredRecord stored) {
-        try {
-            return read(letter.log(), letter.offset())
-                    .filter(found -> found.offset() == letter.offset()
-                            && found.timestamp().isAfter(stored.timestamp()))
-                    .isPresent();
-        } catch (WalnutException.OffsetBeyondEnd | WalnutException.PermissionDenied e) {
-            return false;
-        }
+    /** Returns whether the record of a letter may have failed again in a copy, or after its log was renamed. */
+    boolean mayHaveLetterUnderOtherName(DeadLetter letter, StoredRecord stored) {
+        return hasWorkedInCopy(letter, stored)
+                || (!isNameReliable(letter, stored)
+                        && isInDoubt(letter, stored)
+                        && otherLogs()
+                                .known(letter, stored.timestamp())
+                                .map(log -> letter.offset() < log.sharedEnd())
+                                .orElse(true));
+    }
+
+    /** Returns whether the record of a letter may have failed again in a log of the same name, which may also be another log. */
+    boolean mayHaveLetterUnderUnreliableName(DeadLetter letter, StoredRecord stored) {
+        return !isNameReliable(letter, stored)
+                && (isInDoubt(letter, stored)
+                        || (mayHaveProcessed(letter, stored) && isFromCurrentLog(letter, stored)));
     }
 
     /** For a log that the group no longer reads: returns the time up to which letters with its name are known to be from it. */
@@ -190,10 +194,12 @@ final class GroupMoves {
                 && hasRecord(log, letter.offset(), record).isEmpty();
     }
 
-    /** Returns whether the letter's log still exists, and is neither a copy nor the original of a log. */
+    /** Returns whether the letter's log still has its record, and is neither a copy nor the original of a log. */
     private boolean hasOtherCreationThan(String log, DeadLetter letter, StoredRecord stored) {
         try {
-            return isFromCurrentLog(letter, stored) && !createdAt(letter.log()).equals(createdAt(log));
+            return isFromCurrentLog(letter, stored)
+                    && !createdAt(letter.log()).equals(createdAt(log))
+                    && hasRecord(letter, stored);
         } catch (WalnutException.LogNotFound | WalnutException.InvalidRequest e) {
             return false;
         }
@@ -256,8 +262,9 @@ final class GroupMoves {
 
     /** Empty if the log no longer has a record at that offset, or the operator may not read it. */
     private Optional<Boolean> hasRecord(String log, long offset, Record record) {
-        try {
-            StoredRecord found = read(log, offset).orElse(null);
+        try (LogReader reader = walnut.read(
+                log, ReadOptions.from(Math.max(0, offset)).max(1).skipTrimmed().skipLost())) {
+            StoredRecord found = reader.next();
             if (found != null && found.offset() == offset) {
                 return Optional.of(isCopy(record, found));
             }
@@ -266,14 +273,6 @@ final class GroupMoves {
             return Optional.of(false);
         } catch (WalnutException.PermissionDenied e) {
             return Optional.empty();
-        }
-    }
-
-    /** Returns the first record of a log from an offset on. */
-    private Optional<StoredRecord> read(String log, long offset) {
-        try (LogReader reader = walnut.read(
-                log, ReadOptions.from(Math.max(0, offset)).max(1).skipTrimmed().skipLost())) {
-            return Optional.ofNullable(reader.next());
         }
     }
 

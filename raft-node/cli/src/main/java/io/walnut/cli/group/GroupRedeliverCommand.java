@@ -93,12 +93,13 @@ final class GroupRedeliverCommand extends LetterCommand {
                         "gone");
             }
             if (moves.mayHaveProcessed(letter, stored)) {
-                if (isSuperseded(letter, stored, () -> true)) {
+                if (moves.isNameReliable(letter, stored) && isSuperseded(letter, stored, () -> true)) {
                     return;
                 }
                 requireEvenIfProcessed();
             }
             requireNoWorkElsewhere(moves, letter, stored);
+            requireNoLaterLookalike(moves, letter, stored);
             if (count == STEP_RECORDS) {
                 flush(stored.offset());
             }

@@ -15,6 +15,7 @@ import io.walnut.client.WalnutException;
 import io.walnut.text.DueHeader;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -44,7 +45,7 @@ final class GroupReplayCommand extends LetterCommand {
     @Option(
             names = "--force",
             description =
-                    "Replay even into a log that is compacted or has other consumers, and even what only looks like a repeat. Includes --skip, except for"
+                    "Replay even into a log that is compacted, has other consumers, or whose history may have the record. Includes --skip, except for"
                             + " the letters that --log would allow, or that have a malformed due time.")
     boolean force;
 
@@ -70,7 +71,7 @@ final class GroupReplayCommand extends LetterCommand {
     }
 
     private interface Comparison {
-        boolean findsLaterLetter() throws BadInputException;
+        boolean findsLaterLetter() throws BadInputException, BadLetterException;
     }
 
     GroupReplayCommand(Terminal terminal) {
@@ -170,7 +171,10 @@ final class GroupReplayCommand extends LetterCommand {
             if (moves.mayHaveUnknownMove(letter, stored)) {
                 checkUnknownMoves();
             }
-            requireNoLaterLookalike(letter, stored);
+            boolean _ = compare(() -> {
+                requireNoLaterLookalike(moves, letter, stored);
+                return false;
+            });
             if (pending.size() == STEP_RECORDS || pendingBytes + original.sizeBytes() > STEP_BYTES) {
                 flush(stored.offset());
             }
@@ -227,32 +231,20 @@ final class GroupReplayCommand extends LetterCommand {
         }
 
         /** Returns whether a later letter is certain to stand for the same record. */
-        private boolean hasLaterLetter(DeadLetter letter, StoredRecord stored, Original original) {
+        private boolean hasLaterLetter(DeadLetter letter, StoredRecord stored, Original original)
+                throws BadLetterException {
             if (moves.mayHaveProcessed(letter, stored) && moves.isNameReliable(letter, stored)) {
                 BooleanSupplier recordExists = () -> !original.holder.equals(name) || moves.hasRecord(letter, stored);
                 return compare(() -> isSuperseded(letter, stored, recordExists));
             }
-            return moves.nameKnownUntil(letter, stored)
-                    .filter(end ->
-                            moves.isInDoubt(letter, stored) && compare(() -> isSupersededBefore(end, letter, stored)))
-                    .isPresent();
-        }
-
-        /** If a log is gone, renamed or copied, a later letter may or may not stand for the same record. Only the operator can tell. */
-        private void requireNoLaterLookalike(DeadLetter letter, StoredRecord stored) throws BadLetterException {
-            if (!force
-                    && (moves.mayHaveProcessed(letter, stored) || moves.isInDoubt(letter, stored))
-                    && (!moves.isNameReliable(letter, stored) || moves.hasWorkedInCopy(letter, stored))
-                    && compare(() -> hasLaterLookalike(letter, stored))) {
-                throw new BadLetterException(
-                        "a later letter has the same offset and content, and may stand for the same record in a log that was renamed, restored or copied",
-                        "add --force to use this letter all the same",
-                        "repeated");
-            }
+            Optional<Instant> end = moves.nameKnownUntil(letter, stored);
+            return end.isPresent()
+                    && moves.isInDoubt(letter, stored)
+                    && compare(() -> isSupersededBefore(end.orElseThrow(), letter, stored));
         }
 
         /** Earlier releases replayed any number of letters, so too many to compare are no reason to refuse. */
-        private boolean compare(Comparison comparison) {
+        private boolean compare(Comparison comparison) throws BadLetterException {
             try {
                 return comparesLetters && comparison.findsLaterLetter();
             } catch (BadInputException e) {

@@ -14,7 +14,6 @@ import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import java.nio.charset.StandardCharsets;
-import java.time.Instant;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -26,6 +25,7 @@ import java.util.function.BiPredicate;
 import java.util.function.BinaryOperator;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 
 /**
  * Knows the last letter of each record. A group that is moved back can give a record up a second time, and using both letters would repeat
@@ -47,9 +47,14 @@ final class LastLetters {
     private final BiPredicate<DeadLetter, StoredRecord> counts;
     private final boolean comparesNames;
 
-    private record Place(long timeMs, String log, long offset) {
+    /** Where a letter is. */
+    record Place(long timeMs, String log, long offset) {
         Place(String log, StoredRecord letter) {
             this(letter.timestamp().toEpochMilli(), log, letter.offset());
+        }
+
+        String text() {
+            return "offset " + offset + " of " + (log.equals(OTHER_LOG) ? "another dead-letter log" : "'" + log + "'");
         }
     }
 
@@ -117,19 +122,19 @@ final class LastLetters {
         }
     }
 
-    /** @param recordExists whether the record is still in its log. Otherwise an incomplete letter cannot replace a complete one */
-    boolean hasLater(DeadLetter letter, String log, StoredRecord stored, BooleanSupplier recordExists) {
+    /**
+     * Returns the last letter of a letter's record, unless that is this one.
+     *
+     * @param recordExists whether the record is still in its log. Otherwise an incomplete letter cannot replace a complete one
+     */
+    Optional<Place> later(DeadLetter letter, String log, StoredRecord stored, BooleanSupplier recordExists) {
         var own = new Place(log, stored);
-        return BY_TIME.compare(last.getOrDefault(record(letter, stored), own), own) > 0
-                || (BY_TIME.compare(lastByOffset.getOrDefault(origin(letter), own), own) > 0
-                        && (!letter.complete() || recordExists.getAsBoolean()));
-    }
-
-    /** Returns the time of the last letter with the content of this one, unless that is this one. */
-    Optional<Instant> laterTime(DeadLetter letter, String log, StoredRecord stored) {
+        Predicate<Place> isLater = place -> BY_TIME.compare(place, own) > 0;
         return Optional.ofNullable(last.get(record(letter, stored)))
-                .filter(place -> BY_TIME.compare(place, new Place(log, stored)) > 0)
-                .map(place -> Instant.ofEpochMilli(place.timeMs));
+                .filter(isLater)
+                .or(() -> Optional.ofNullable(lastByOffset.get(origin(letter)))
+                        .filter(isLater)
+                        .filter(_ -> !letter.complete() || recordExists.getAsBoolean()));
     }
 
     private static Map.Entry<String, Long> origin(DeadLetter letter) {

@@ -24,6 +24,7 @@ import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -41,6 +42,7 @@ abstract class LetterCommand extends ClientCommand {
     static final String SKIP_ADVICE =
             "add --skip to pass over, for good, all letters that are invalid, too large, not allowed by --log, or from a log that is gone; --skip --dry-run lists them, except for those that are too large";
 
+    private static final String REPEATED = "repeated";
     private static final int MAX_REASON_LENGTH = 1_000;
 
     @Parameters(index = "0", paramLabel = "GROUP", description = "Name of the group.")
@@ -77,6 +79,11 @@ abstract class LetterCommand extends ClientCommand {
             names = "--even-if-processed",
             description = "Use letters whose records the group may have processed since, as after a seek.")
     boolean evenIfProcessed;
+
+    @Option(
+            names = "--even-if-repeated",
+            description = "Use letters that look like later ones, but may be from another log or a copy.")
+    boolean evenIfRepeated;
 
     @Option(
             names = "--before-time",
@@ -190,24 +197,44 @@ abstract class LetterCommand extends ClientCommand {
         /** Returns whether a later letter stands for the same record, so that this one is to be left out. */
         final boolean isSuperseded(DeadLetter letter, StoredRecord stored, BooleanSupplier recordExists)
                 throws BadInputException {
-            return countIfSuperseded(lastLetters().hasLater(letter, name, stored, recordExists));
+            return countIfSuperseded(
+                    lastLetters().later(letter, name, stored, recordExists).isPresent());
         }
 
         /** Like {@link #isSuperseded}, for a letter whose log has had its name only up to a time. */
         final boolean isSupersededBefore(Instant end, DeadLetter letter, StoredRecord stored) throws BadInputException {
-            return countIfSuperseded(letter.complete()
-                    && lastLetters()
-                            .laterTime(letter, name, stored)
-                            .filter(time -> !time.isAfter(end))
-                            .isPresent());
+            return countIfSuperseded(lastLetters()
+                    .later(letter, name, stored, () -> false)
+                    .filter(later -> later.timeMs() <= end.toEpochMilli())
+                    .isPresent());
         }
 
-        /** Returns whether a later letter of any log has the same offset and content. That need not be the same record. */
-        final boolean hasLaterLookalike(DeadLetter letter, StoredRecord stored) throws BadInputException {
-            if (lastOfAnyLog == null) {
-                lastOfAnyLog = new LastLetters(walnut, group, letterLogs, false, (_, _) -> true);
+        /** Throws if a later letter may or may not stand for the same record, which only the operator can tell. */
+        final void requireNoLaterLookalike(GroupMoves moves, DeadLetter letter, StoredRecord stored)
+                throws BadInputException, BadLetterException {
+            if (evenIfRepeated && !skippedReasons.contains(REPEATED)) {
+                return;
             }
-            return lastOfAnyLog.hasLater(letter, name, stored, () -> true);
+            boolean anyName = moves.mayHaveLetterUnderOtherName(letter, stored);
+            if (!anyName && !moves.mayHaveLetterUnderUnreliableName(letter, stored)) {
+                return;
+            }
+            Optional<LastLetters.Place> later =
+                    (anyName ? lastOfAnyLog() : lastLetters()).later(letter, name, stored, () -> true);
+            if (later.isPresent()) {
+                throw new BadLetterException(
+                        "the later letter at " + later.get().text()
+                                + " has the same offset and content, but may be from another log or a copy",
+                        "if it stands for another record, add --even-if-repeated. That decides for all such letters, unless --before-time limits them",
+                        REPEATED);
+            }
+        }
+
+        private LastLetters lastOfAnyLog() throws BadInputException {
+            if (lastOfAnyLog == null) {
+                lastOfAnyLog = new LastLetters(walnut, group, letterLogs, false, this::replacesEarlierLetters);
+            }
+            return lastOfAnyLog;
         }
 
         private boolean countIfSuperseded(boolean hasLater) {

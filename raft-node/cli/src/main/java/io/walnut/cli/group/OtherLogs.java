@@ -87,6 +87,11 @@ final class OtherLogs {
         return letter.offset() < answer.getReturnedEndsOrDefault(log, 0);
     }
 
+    /** Returns whether a log of the group is known to have had its name since before a letter, if it existed then. */
+    boolean wasNamedBefore(String log, Instant written) {
+        return answer.getNamedMsOrDefault(log, Long.MIN_VALUE) < written.toEpochMilli();
+    }
+
     /** Returns the logs of the group that have been undeleted or restored. */
     Set<String> returned() {
         return answer.getReturnedEndsMap().keySet();
@@ -97,13 +102,13 @@ final class OtherLogs {
      *
      * @param endMs when it was deleted, or the group removed from it
      */
-    record FormerLog(long createdMs, long endMs, boolean hasReturned) {
+    record FormerLog(long createdMs, long endMs, boolean hasReturned, long sharedEnd) {
         static FormerLog of(DeletedLog log) {
-            return new FormerLog(log.getCreatedMs(), log.getDeletedMs(), log.getHasReturned());
+            return new FormerLog(log.getCreatedMs(), log.getDeletedMs(), log.getHasReturned(), log.getSharedEnd());
         }
 
         static FormerLog of(RemovedPosition at) {
-            return new FormerLog(at.getCreatedMs(), at.getRemovedMs(), at.getHasReturned());
+            return new FormerLog(at.getCreatedMs(), at.getRemovedMs(), at.getHasReturned(), at.getSharedEnd());
         }
     }
 

@@ -47,8 +47,8 @@ final class TargetHistories {
      * @param target a log or topic that keeps histories; the same in every call
      */
     boolean hadIdentical(String target, Record record, Instant time) {
-        Map<HashCode, Long> history =
-                byKey.asMap().computeIfAbsent(ByteBuffer.wrap(record.key().orElseThrow()), key -> read(target, key));
+        byte[] key = record.key().orElseThrow();
+        Map<HashCode, Long> history = byKey.asMap().computeIfAbsent(ByteBuffer.wrap(key), _ -> read(target, key));
         return history.getOrDefault(content(record), Long.MAX_VALUE) <= time.toEpochMilli();
     }
 
@@ -57,12 +57,12 @@ final class TargetHistories {
         return Optional.ofNullable(refusal);
     }
 
-    private Map<HashCode, Long> read(String target, ByteBuffer key) {
+    private Map<HashCode, Long> read(String target, byte[] key) {
         Map<HashCode, Long> history = new HashMap<>();
         if (refusal == null) {
             try {
                 for (TopicRecord each :
-                        Iterables.limit(walnut.history(target, key.array()).readBackwards(), MAX_COMPARED)) {
+                        Iterables.limit(walnut.history(target, key).readBackwards(), MAX_COMPARED)) {
                     StoredRecord stored = each.record();
                     history.merge(content(stored.record()), stored.timestamp().toEpochMilli(), Math::min);
                 }

@@ -505,11 +505,45 @@ class RedeliveryTest {
         walnut.createLog(name + ".retries");
         String replay = "group replay " + name + " " + name + ".dead --even-if-processed --to " + name + ".retries";
         if (fate.equals("renamed")) {
-            assertThat(ports.run("", replay).err()).contains("a later letter has the same offset and content");
+            assertThat(ports.run("", replay).err()).contains("has the same offset and content");
             replay += " --skip-reason repeated";
         }
         ports.cli("", replay);
         assertThat(values(name + ".retries")).containsExactly("poison");
+    }
+
+    @Test
+    void theLastLetterCountsInALogThatWasUndeletedBeforeTheFirst() throws Exception {
+        create("recovered", LogSettings.KEEP_ALL, "poison");
+        walnut.delete("recovered");
+        ports.cli("", "log undelete recovered");
+        awaitLaterTime();
+        failAll("recovered");
+        failAgain("recovered");
+        ports.cli("", "group replay recovered recovered.dead");
+        assertThat(values("recovered")).containsExactly("poison", "poison");
+    }
+
+    @Test
+    void aLetterOfALogThatWasRestoredEmptyDoesNotReplaceThatOfItsPredecessor(@TempDir Path backups) throws Exception {
+        walnut.createLog("blank");
+        walnut.queue("blank", "blank").create(QueueSettings.DEFAULTS.withDeadLetterLog("blank.dead"));
+        ports.cli("", "backup create " + backups);
+        walnut.append("blank", record("tick"));
+        rejectOne(walnut.queue("blank", "blank"), "blank.dead");
+        purge("blank");
+        ports.cli("", "backup restore-log " + backups + " blank --as blank");
+        walnut.append("blank", record("tick"));
+        JobQueue queue = walnut.queue("blank", "blank");
+        queue.reject(List.of(queue.take(1, Duration.ofSeconds(10)).getFirst().receipt()), "a bug");
+        await(() -> walnut.describe("blank.dead").endOffset() == 2);
+        walnut.trim("blank", 1);
+
+        walnut.createLog("blank.retries");
+        String replay = "group replay blank blank.dead --to blank.retries --even-if-processed";
+        assertThat(ports.run("", replay).err()).contains("the later letter at offset 1 of 'blank.dead'");
+        ports.cli("", replay + " --even-if-repeated");
+        assertThat(values("blank.retries")).containsExactly("tick", "tick");
     }
 
     @Test
@@ -523,8 +557,9 @@ class RedeliveryTest {
         rejectOne(copy, "drilled.copy.dead");
 
         String replay = "group replay drilled drilled.dead --even-if-processed";
-        assertThat(ports.run("", replay).err()).contains("a later letter has the same offset and content");
-        ports.cli("", replay + " --force");
+        assertThat(ports.run("", replay).err()).contains("has the same offset and content");
+        assertThat(ports.run("", replay + " --force").err()).contains("--even-if-repeated");
+        ports.cli("", replay + " --even-if-repeated");
         assertThat(values("drilled")).containsExactly("timer", "poison", "poison");
     }
 
@@ -540,7 +575,7 @@ class RedeliveryTest {
 
         ports.cli(
                 "",
-                "group replay limited limited.dead --even-if-processed --force --to limited.retries --before-time "
+                "group replay limited limited.dead --even-if-processed --to limited.retries --before-time "
                         + records("limited.dead").getLast().timestamp());
         assertThat(values("limited.retries")).containsExactly("poison");
     }

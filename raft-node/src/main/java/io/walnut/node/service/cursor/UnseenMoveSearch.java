@@ -33,6 +33,7 @@ final class UnseenMoveSearch {
     private final List<RemovedPosition> removed = new ArrayList<>();
     private final Map<String, Long> returnedEnds = new HashMap<>();
     private final Map<String, Long> sharedEnds = new HashMap<>();
+    private final Map<String, Long> namedMs = new HashMap<>();
     private long hiddenMs;
     private long hiddenSharedEnd;
 
@@ -69,6 +70,7 @@ final class UnseenMoveSearch {
                 deleted,
                 returnedEnds,
                 sharedEnds,
+                namedMs,
                 new UnseenMoves.Removed(removed, gone.sinceMs(), gone.evicted().removedMs()));
     }
 
@@ -91,7 +93,7 @@ final class UnseenMoveSearch {
                     cursor.createdMs(),
                     at.deletedMs.getAsLong(),
                     cursor.movedMs(),
-                    cursor.returnedEnd() > 0,
+                    cursor.hasReturned(),
                     cursor.namedMs(),
                     sharedEnd));
         } else {
@@ -100,6 +102,9 @@ final class UnseenMoveSearch {
             }
             if (cursor.returnedEnd() > 0) {
                 returnedEnds.put(at.log, cursor.returnedEnd());
+            }
+            if (cursor.namedMs() > cursor.createdMs()) {
+                namedMs.put(at.log, cursor.namedMs());
             }
         }
     }

@@ -15,6 +15,7 @@ import java.util.function.Predicate;
  * @param deleted the other deleted logs in which the group has a position
  * @param returnedEnds for the group's logs that have been undeleted or restored, the end that they had then
  * @param sharedEnds for the group's logs, the offset below which it has also worked on their records in a copy, or in their original
+ * @param namedMs for those that may have had other names, the time since which they are known to have had theirs
  * @param removed the positions that the group has lost, because it was removed from their logs, or those were purged
  */
 public record UnseenMoves(
@@ -23,6 +24,7 @@ public record UnseenMoves(
         List<DeletedLog> deleted,
         Map<String, Long> returnedEnds,
         Map<String, Long> sharedEnds,
+        Map<String, Long> namedMs,
         Removed removed) {
     /**
      * A deleted log.
@@ -49,7 +51,7 @@ public record UnseenMoves(
      */
     public record Removed(List<RemovedPosition> positions, long sinceMs, long evictedMs) {}
 
-    /** @param sharedEnd as in {@link UnseenMoves#sharedEnds} */
+    /** A position that the group has lost, with a shared end as in {@link UnseenMoves#sharedEnds}. */
     public record RemovedPosition(long removedMs, CursorSummary cursor, long sharedEnd) {}
 
     /** Finds them for the letters in the log {@code letters}. */

@@ -11,6 +11,7 @@ import java.util.List;
  * @param createdMs when the log was created. A restored copy keeps that time
  * @param partition the number at the end of the log's name, or -1
  * @param returnedEnd the end of the log when it was last undeleted or restored, or 0
+ * @param returnedMs the time of that, or 0 if it is not known
  * @param reached the offset below which the cursor or queue has got the records
  * @param used false if a restore has copied it, and nothing has used it since
  */
@@ -21,6 +22,7 @@ public record CursorSummary(
         int partition,
         long endOffset,
         long returnedEnd,
+        long returnedMs,
         long reached,
         boolean used,
         List<Reread> rereads) {
@@ -42,6 +44,7 @@ public record CursorSummary(
                 partition,
                 endOffset,
                 returnedEnd,
+                returnedMs,
                 Math.max(reached, earlier.reached),
                 used || earlier.used,
                 rereads);
@@ -56,17 +59,22 @@ public record CursorSummary(
                 partition,
                 endOffset,
                 returnedEnd,
+                rewinds.visible(returnedMs),
                 reached,
                 used,
                 rereads.stream().map(reread -> reread.visible(rewinds)).toList());
     }
 
-    /** Returns the time since which the log is known to have had its name. An undelete, a restore and an upgrade are rereads from 0. */
+    public boolean hasReturned() {
+        return returnedEnd > 0 || returnedMs > 0;
+    }
+
+    /** Returns the time since which the log is known to have had its name. Undeletes from before an assumed reread are not known. */
     public long namedMs() {
         return rereads.stream()
-                .filter(reread -> reread.assumed() || (returnedEnd > 0 && reread.offset() == 0))
+                .filter(Reread::assumed)
                 .mapToLong(Reread::timeMs)
-                .reduce(createdMs, Math::max);
+                .reduce(Math.max(createdMs, returnedMs), Math::max);
     }
 
     /** Returns the time of the last reread that is not assumed, or 0. */

@@ -45,6 +45,7 @@ final class ImageRemovedCursors {
         putVarint(out, cursor.partition() + 1L);
         putVarint(out, cursor.endOffset());
         putVarint(out, cursor.returnedEnd());
+        putVarint(out, cursor.returnedMs());
         putVarint(out, cursor.reached());
         putVarint(out, cursor.used() ? 1 : 0);
         putVarint(out, cursor.rereads().size());
@@ -74,6 +75,7 @@ final class ImageRemovedCursors {
         int partition = (int) (in.varint() - 1);
         long endOffset = in.varint();
         long returnedEnd = in.varint();
+        long returnedMs = in.varint();
         long reached = in.varint();
         boolean used = in.varint() != 0;
         List<Reread> rereads = new ArrayList<>();
@@ -82,6 +84,6 @@ final class ImageRemovedCursors {
         }
         var log = new LogAncestry(logId, createdMs, sharedEnds);
         return new CursorSummary(
-                log, logNameHash, createdMs, partition, endOffset, returnedEnd, reached, used, rereads);
+                log, logNameHash, createdMs, partition, endOffset, returnedEnd, returnedMs, reached, used, rereads);
     }
 }

@@ -83,7 +83,12 @@ final class TaggedFields {
                                     71,
                                     log -> !log.unusedCopies().isEmpty(),
                                     TaggedFields::writeUnusedCopies,
-                                    TaggedFields::readUnusedCopies)))
+                                    TaggedFields::readUnusedCopies),
+                            new Field(
+                                    72,
+                                    log -> log.returnedMs() != 0,
+                                    (out, log) -> putVarint(out, log.returnedMs()),
+                                    (in, log) -> log.setReturnedMs(in.varint()))))
             .sorted(Comparator.comparingInt(Field::tag))
             .toList();
 

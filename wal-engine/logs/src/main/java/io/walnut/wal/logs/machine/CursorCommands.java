@@ -44,14 +44,17 @@ record CursorCommands(AppliedPosition applied, StateClock clock, LogsById byId, 
         }
     }
 
-    /** Notes that no earlier dead letter proves that a cursor or queue of this log has failed to process its record. */
-    void rereadAll(LogState log) {
+    /** Notes an undelete or a restore. No earlier dead letter with this log's name need be from it, or prove that its record has failed. */
+    void returned(LogState log) {
+        if (applied.version() >= StateVersion.REDELIVERIES) {
+            log.setReturnedMs(clock.lastTimestampMs());
+        }
         log.cursors().keySet().forEach(cursor -> reread(log, cursor, 0));
     }
 
     /** Notes that a restore has copied the cursors and queues of a log, and that none of them has been used in the copy. */
     void restored(LogState log) {
-        rereadAll(log);
+        returned(log);
         if (applied.version() >= StateVersion.REDELIVERIES) {
             log.withCursors(cursors -> {
                 cursors.all().keySet().forEach(cursors::addUnusedCopy);

@@ -58,7 +58,7 @@ record Undeletes(
                     all.forEach(log -> log.setDeletion(null));
                     Map<Setting, Long> changes = undelete.changes();
                     all.forEach(log -> log.configure(changes));
-                    all.forEach(cursorCommands::rereadAll); // a letter may name another log that had this name
+                    all.forEach(cursorCommands::returned); // a letter may name another log that had this name
                     if (deletion.partitions() > 0) {
                         all.getFirst().setTopic(all.getFirst().topic().withSettings(changes));
                     }

@@ -93,6 +93,7 @@ public final class LogState extends BatchIndex {
         long writerEpoch;
         long deletedMs;
         long returnOffset;
+        long returnedMs;
         String originalName = "";
         String attributes = "";
         TopicState topic = TopicState.SINGLE;
@@ -126,6 +127,7 @@ public final class LogState extends BatchIndex {
             own.writerEpoch = writerEpoch;
             own.deletedMs = deletedMs;
             own.returnOffset = returnOffset;
+            own.returnedMs = returnedMs;
             own.originalName = originalName;
             own.keyScopes = keyScopes;
             own.origin = origin;
@@ -222,6 +224,7 @@ public final class LogState extends BatchIndex {
                 LogName.partitionNumber(name()),
                 endOffset(),
                 returnedEnd(),
+                returnedMs(),
                 queue == null ? state.offset() : queue.nextOffset(),
                 !own.unusedCopies().contains(cursor),
                 own.rereads().getOrDefault(cursor, List.of())));
@@ -231,6 +234,15 @@ public final class LogState extends BatchIndex {
         Map<Long, Long> ends = new HashMap<>();
         origin().sources().forEach(source -> ends.put(source.logId(), source.sharedEnd()));
         return new LogAncestry(id, createdMs, ends);
+    }
+
+    /** Returns the stored time at which this log was last undeleted or restored, or 0 if that is not known. */
+    public synchronized long returnedMs() {
+        return extras == null ? 0 : extras.returnedMs;
+    }
+
+    public synchronized void setReturnedMs(long timeMs) {
+        extras().returnedMs = timeMs;
     }
 
     /** Returns the end that this log had when it was last undeleted or restored, or 0. */
@@ -717,6 +729,7 @@ public final class LogState extends BatchIndex {
         own.deletion = null;
         own.deletedMs = 0;
         own.returnOffset = 0;
+        own.returnedMs = 0;
         own.originalName = "";
         own.keys = own.keys.withGeneration(0).withForgotten(own.keys.forgottenLsn() == 0 ? 0 : lsn, 0);
         own.transactions = null;
