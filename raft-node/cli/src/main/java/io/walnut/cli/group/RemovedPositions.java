@@ -1,8 +1,10 @@
 package io.walnut.cli.group;
 
+import com.google.common.hash.Hashing;
+import com.google.common.primitives.Longs;
 import io.walnut.client.DeadLetter;
 import io.walnut.protocol.v1.DescribeGroupResponse.UnseenMoves.RemovedPosition;
-import io.walnut.wal.logs.CursorSummary;
+import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -26,7 +28,7 @@ final class RemovedPositions {
 
     /** Returns those whose logs had the name in a letter, and a record at its offset. */
     Stream<RemovedPosition> named(DeadLetter letter, Instant written) {
-        return byNameHash.getOrDefault(CursorSummary.hash(letter.log()), List.of()).stream()
+        return byNameHash.getOrDefault(hash(letter.log()), List.of()).stream()
                 .filter(at -> canHaveHeld(at, letter, written));
     }
 
@@ -43,6 +45,11 @@ final class RemovedPositions {
         return Stream.concat(
                 named(letter, written),
                 renamable.stream().filter(at -> writtenMs <= at.getNamedMs() && canHaveHeld(at, letter, written)));
+    }
+
+    private static long hash(String name) {
+        return Longs.fromByteArray(
+                Hashing.sha256().hashString(name, StandardCharsets.UTF_8).asBytes());
     }
 
     private static boolean canHaveHeld(RemovedPosition at, DeadLetter letter, Instant written) {
