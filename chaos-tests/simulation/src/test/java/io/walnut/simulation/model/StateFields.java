@@ -67,6 +67,7 @@ public final class StateFields {
             "Extras.keyScopes",
             "Extras.origin",
             "Extras.returnOffset",
+            "Extras.returnedMs",
             "Extras.originalName",
             "KeyMetadata.generation",
             "KeyMetadata.forgottenLsn",
@@ -75,6 +76,7 @@ public final class StateFields {
             "CursorState.leaseEpoch",
             "CursorState.leaseExpiresMs",
             "Cursors.rereads",
+            "Cursors.unusedCopies",
             "Cursors.heapBytes");
 
     private final Map<String, String> fields = new TreeMap<>();

@@ -1,13 +1,11 @@
 package io.walnut.wal.logs;
 
-import io.walnut.wal.logs.command.KeyHash;
-import java.nio.charset.StandardCharsets;
 import java.util.List;
 
 /**
  * Says which records of a log a cursor or queue may have processed. It has no names but as hashes, and so can be kept after that log is purged.
  *
- * @param logNameHash the {@linkplain #hash hash} of the log's name
+ * @param logNameHash the first 8 bytes of the SHA-256 of the log's name
  * @param createdMs when the log was created. A restored copy keeps that time
  * @param partition the number at the end of the log's name, or -1
  * @param returnedEnd the end of the log when it was last undeleted or restored, or 0
@@ -28,11 +26,6 @@ public record CursorSummary(
         List<Reread> rereads) {
     public CursorSummary {
         rereads = List.copyOf(rereads);
-    }
-
-    /** Returns what is stored in place of the name of a log or a cursor. */
-    public static long hash(String name) {
-        return KeyHash.of(StandardCharsets.UTF_8.encode(name)).high();
     }
 
     /** Includes the work of an earlier cursor of this name in this log. The creation of this one is a reread that covers all earlier ones. */

@@ -1,5 +1,6 @@
 package io.walnut.wal.logs.command;
 
+import java.nio.charset.StandardCharsets;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -13,6 +14,11 @@ public record KeyHash(long high, long low) implements Comparable<KeyHash> {
         MessageDigest digest = newDigest();
         digest.update(key.duplicate());
         return of(digest);
+    }
+
+    /** Returns what the state keeps in place of a name that it must be able to erase. */
+    public static long ofName(String name) {
+        return of(StandardCharsets.UTF_8.encode(name)).high;
     }
 
     /** Completes a digest from {@link #newDigest}, which can then be used again. */

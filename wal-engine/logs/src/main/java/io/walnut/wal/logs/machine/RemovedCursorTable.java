@@ -1,5 +1,6 @@
 package io.walnut.wal.logs.machine;
 
+import io.walnut.wal.logs.command.KeyHash;
 import io.walnut.wal.logs.CursorSummary;
 import io.walnut.wal.logs.RemovedCursors;
 import io.walnut.wal.logs.RemovedCursors.Entry;
@@ -49,7 +50,7 @@ final class RemovedCursorTable {
     /** Call this before the cursor is removed, so that a reader who looks at the log first finds it in one of the two places. */
     void add(LogState log, String cursor) {
         if (applied.version() >= StateVersion.REDELIVERIES && log.endOffset() > 0) {
-            log.summarize(cursor).ifPresent(summary -> add(CursorSummary.hash(cursor), summary));
+            log.summarize(cursor).ifPresent(summary -> add(KeyHash.ofName(cursor), summary));
         }
     }
 
@@ -69,7 +70,7 @@ final class RemovedCursorTable {
 
     /** Returns the removals of the cursors with one name, with the times that readers see. */
     RemovedCursors of(String cursor) {
-        long nameHash = CursorSummary.hash(cursor);
+        long nameHash = KeyHash.ofName(cursor);
         RemovedCursors all = save();
         List<Entry> named = all.entries().stream()
                 .filter(each -> each.nameHash() == nameHash)

@@ -1,5 +1,6 @@
 package io.walnut.wal.logs.state;
 
+import io.walnut.wal.logs.command.KeyHash;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.Boundaries;
 import io.walnut.wal.logs.CursorSummary;
@@ -219,7 +220,7 @@ public final class LogState extends BatchIndex {
         JobQueue queue = own.queues().get(cursor);
         return Optional.of(new CursorSummary(
                 ancestry(),
-                CursorSummary.hash(name()),
+                KeyHash.ofName(name()),
                 createdMs,
                 LogName.partitionNumber(name()),
                 endOffset(),
