@@ -1,11 +1,11 @@
 package io.walnut.wal.logs.machine;
 
-import io.walnut.wal.logs.command.KeyHash;
 import io.walnut.wal.logs.CursorSummary;
 import io.walnut.wal.logs.RemovedCursors;
 import io.walnut.wal.logs.RemovedCursors.Entry;
 import io.walnut.wal.logs.RemovedCursors.Evicted;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.command.KeyHash;
 import io.walnut.wal.logs.state.LogState;
 import java.util.LinkedHashMap;
 import java.util.List;

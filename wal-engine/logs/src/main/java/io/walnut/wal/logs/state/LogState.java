@@ -1,6 +1,5 @@
 package io.walnut.wal.logs.state;
 
-import io.walnut.wal.logs.command.KeyHash;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.Boundaries;
 import io.walnut.wal.logs.CursorSummary;
@@ -31,6 +30,7 @@ import io.walnut.wal.logs.check.Threshold;
 import io.walnut.wal.logs.check.Violations;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.AppendItem;
+import io.walnut.wal.logs.command.KeyHash;
 import io.walnut.wal.logs.gaps.Compaction;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.index.BatchIndex;
