@@ -23,7 +23,7 @@ import java.util.stream.Stream;
 /** Checks what the background jobs must have achieved once they have had enough time. */
 final class FinalChecks {
     /** An internal log is never deleted. */
-    private static final long EMPTY_LOG_BYTES = 528;
+    private static final long EMPTY_LOG_BYTES = 512;
 
     private static final Path OPEN_FILES = Path.of("/proc/self/fd");
 

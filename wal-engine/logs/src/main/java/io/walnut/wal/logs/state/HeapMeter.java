@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 public final class HeapMeter {
     private static final int LOG_BYTES = 120;
     private static final int FIRST_BATCH_BYTES = 40;
-    private static final int EXTRAS_BYTES = 320;
+    private static final int EXTRAS_BYTES = 304;
     private static final int EXTENT_BYTES = 152;
     private static final int HOLD_BYTES = 64;
     private static final int BATCH_BYTES = 8;

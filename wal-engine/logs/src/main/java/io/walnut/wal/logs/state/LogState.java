@@ -93,8 +93,7 @@ public final class LogState extends BatchIndex {
         Boundaries boundaries = Boundaries.NONE;
         long writerEpoch;
         long deletedMs;
-        long returnOffset;
-        long returnedMs;
+        LastReturn lastReturn = LastReturn.NONE;
         String originalName = "";
         String attributes = "";
         TopicState topic = TopicState.SINGLE;
@@ -127,8 +126,7 @@ public final class LogState extends BatchIndex {
             own.boundaries = boundaries;
             own.writerEpoch = writerEpoch;
             own.deletedMs = deletedMs;
-            own.returnOffset = returnOffset;
-            own.returnedMs = returnedMs;
+            own.lastReturn = lastReturn;
             own.originalName = originalName;
             own.keyScopes = keyScopes;
             own.origin = origin;
@@ -239,11 +237,11 @@ public final class LogState extends BatchIndex {
 
     /** Returns the stored time at which this log was last undeleted or restored, or 0 if that is not known. */
     public synchronized long returnedMs() {
-        return extras == null ? 0 : extras.returnedMs;
+        return extras == null ? 0 : extras.lastReturn.timeMs();
     }
 
     public synchronized void setReturnedMs(long timeMs) {
-        extras().returnedMs = timeMs;
+        extras().lastReturn = new LastReturn(returnOffset(), timeMs);
     }
 
     /** Returns the end that this log had when it was last undeleted or restored, or 0. */
@@ -645,11 +643,11 @@ public final class LogState extends BatchIndex {
 
     /** Returns where the log ended when an undelete or a restore last returned it, or 0. */
     public synchronized long returnOffset() {
-        return extras == null ? 0 : extras.returnOffset;
+        return extras == null ? 0 : extras.lastReturn.offset();
     }
 
     public synchronized void setReturnOffset(long offset) {
-        extras().returnOffset = offset;
+        extras().lastReturn = new LastReturn(offset, returnedMs());
     }
 
     /** Returns the name with which the log was created if it has another one now, and otherwise an empty string. */
@@ -729,8 +727,7 @@ public final class LogState extends BatchIndex {
         own.importedState = NO_BYTES;
         own.deletion = null;
         own.deletedMs = 0;
-        own.returnOffset = 0;
-        own.returnedMs = 0;
+        own.lastReturn = LastReturn.NONE;
         own.originalName = "";
         own.keys = own.keys.withGeneration(0).withForgotten(own.keys.forgottenLsn() == 0 ? 0 : lsn, 0);
         own.transactions = null;
