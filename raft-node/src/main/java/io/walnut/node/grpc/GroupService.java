@@ -196,7 +196,7 @@ final class GroupService implements GroupServiceGrpc.AsyncService, BindableServi
                 .forEach(position -> message.addRemovedBuilder()
                         .setNameHash(position.cursor().logNameHash())
                         .setHasReturned(position.cursor().hasReturned())
-                        .setNamedMs(position.cursor().namedMs())
+                        .setNamedMs(position.cursor().namedMs(moves.removed().sinceMs()))
                         .setCreatedMs(position.cursor().createdMs())
                         .setRemovedMs(position.removedMs())
                         .setEndOffset(position.cursor().endOffset())

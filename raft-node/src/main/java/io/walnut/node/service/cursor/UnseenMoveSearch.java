@@ -60,7 +60,8 @@ final class UnseenMoveSearch {
         gone.entries().forEach(entry -> copies.add(entry.cursor()));
         positions.stream()
                 .filter(at -> mayHaveLetters(at.cursor))
-                .forEach(at -> report(at, copies.sharedEnd(at.cursor)));
+                .forEach(at -> report(at, copies.sharedEnd(at.cursor), gone.sinceMs()));
+        positions.forEach(at -> reportName(at, gone.sinceMs()));
         gone.entries().stream()
                 .filter(entry -> mayHaveLetters(entry.cursor()))
                 .forEach(entry -> report(entry, copies.sharedEnd(entry.cursor())));
@@ -83,7 +84,7 @@ final class UnseenMoveSearch {
         return cursor.endOffset() > 0 && (cursor.createdMs() <= lastLetterMs || cursor.returnedEnd() > 0);
     }
 
-    private void report(Position at, long sharedEnd) {
+    private void report(Position at, long sharedEnd, long switchMs) {
         CursorSummary cursor = at.cursor;
         if (!visible.test(at.log)) {
             reportHidden(cursor, sharedEnd);
@@ -94,7 +95,7 @@ final class UnseenMoveSearch {
                     at.deletedMs.getAsLong(),
                     cursor.movedMs(),
                     cursor.hasReturned(),
-                    cursor.namedMs(),
+                    cursor.namedMs(switchMs),
                     sharedEnd));
         } else {
             if (sharedEnd > 0) {
@@ -103,9 +104,14 @@ final class UnseenMoveSearch {
             if (cursor.returnedEnd() > 0) {
                 returnedEnds.put(at.log, cursor.returnedEnd());
             }
-            if (cursor.namedMs() > cursor.createdMs()) {
-                namedMs.put(at.log, cursor.namedMs());
-            }
+        }
+    }
+
+    /** Even an empty log can have the name in the letters of another one. */
+    private void reportName(Position at, long switchMs) {
+        long sinceMs = at.cursor.namedMs(switchMs);
+        if (at.deletedMs.isEmpty() && sinceMs > at.cursor.createdMs() && visible.test(at.log)) {
+            namedMs.put(at.log, sinceMs);
         }
     }
 

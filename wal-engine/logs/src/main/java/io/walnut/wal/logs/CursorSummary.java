@@ -62,12 +62,16 @@ public record CursorSummary(
         return returnedEnd > 0 || returnedMs > 0;
     }
 
-    /** Returns the time since which the log is known to have had its name. Undeletes from before an assumed reread are not known. */
-    public long namedMs() {
+    /**
+     * Returns the time since which the log is known to have had its name.
+     *
+     * @param switchMs {@link RemovedCursors#sinceMs}. Undeletes from before that, or before an assumed reread, are not known
+     */
+    public long namedMs(long switchMs) {
         return rereads.stream()
                 .filter(Reread::assumed)
                 .mapToLong(Reread::timeMs)
-                .reduce(Math.max(createdMs, returnedMs), Math::max);
+                .reduce(Math.max(switchMs, Math.max(createdMs, returnedMs)), Math::max);
     }
 
     /** Returns the time of the last reread that is not assumed, or 0. */
