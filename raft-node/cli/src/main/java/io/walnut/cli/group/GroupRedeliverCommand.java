@@ -47,7 +47,7 @@ final class GroupRedeliverCommand extends LetterCommand {
         }
         passesOtherGroups = found.deadLetterLogs().contains(letters);
         var origins = new LetterOrigins(walnut, group, letters, named);
-        if (dryRun && !GroupMoves.areStoredBy(walnut)) {
+        if (dryRun && !GroupPositions.areMovesStoredBy(walnut)) {
             throw new BadInputException(
                     "the upgrade to 0.6.0 is not finalized, so the cluster would refuse a redelivery; see 'walnut upgrade finalize'");
         }
@@ -66,14 +66,12 @@ final class GroupRedeliverCommand extends LetterCommand {
 
     private final class Redelivery extends Pass {
         private final LetterOrigins origins;
-        private final GroupMoves moves;
         private final Map<LogInfo, List<Long>> offsets = new HashMap<>();
         private int count;
 
         Redelivery(Walnut walnut, LetterOrigins origins, LogDetails log) {
             super(walnut, log);
             this.origins = origins;
-            this.moves = new GroupMoves(walnut, group, name);
         }
 
         @Override
@@ -98,8 +96,8 @@ final class GroupRedeliverCommand extends LetterCommand {
                 }
                 requireEvenIfProcessed();
             }
-            requireNoWorkElsewhere(moves, letter, stored);
-            requireNoLaterLookalike(moves, letter, stored);
+            requireNoWorkElsewhere(letter, stored);
+            requireNoLaterLookalike(letter, stored);
             if (count == STEP_RECORDS) {
                 flush(stored.offset());
             }

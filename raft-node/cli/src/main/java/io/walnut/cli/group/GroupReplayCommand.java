@@ -45,13 +45,13 @@ final class GroupReplayCommand extends LetterCommand {
     @Option(
             names = "--force",
             description =
-                    "Replay even into a log that is compacted, has other consumers, or whose history may have the record. Includes --skip, except for"
-                            + " the letters that --log would allow, or that have a malformed due time.")
+                    "Replay even into a log that is compacted or has other consumers, or --to a history that may have the record. It never returns a"
+                            + " record to the history that its letter names. Includes --skip, except for the letters that --log would allow, or that have a malformed due time.")
     boolean force;
 
     private long unchecked;
     private long doubtful;
-    private boolean comparesLetters = true;
+    private boolean tooManyLetters;
 
     /**
      * A record to replay.
@@ -68,10 +68,6 @@ final class GroupReplayCommand extends LetterCommand {
                             .mapToLong(header -> header.name().length() + header.value().length)
                             .sum();
         }
-    }
-
-    private interface Comparison {
-        boolean findsLaterLetter() throws BadInputException, BadLetterException;
     }
 
     GroupReplayCommand(Terminal terminal) {
@@ -96,9 +92,9 @@ final class GroupReplayCommand extends LetterCommand {
             warn("letters from before the upgrade to 0.6.0 was finalized, which could not be checked for a later seek: "
                     + doubtful);
         }
-        histories
-                .refusal()
-                .ifPresent(reason -> warn("the letters were not compared with the histories of their keys: " + reason));
+        if (tooManyLetters) {
+            warn("there are too many letters to compare, so a record that has failed twice may be appended twice");
+        }
         if (unchecked > 0) {
             warn("letters that could not be compared with their records, which are gone or not readable: " + unchecked);
         }
@@ -131,7 +127,7 @@ final class GroupReplayCommand extends LetterCommand {
     private final class LogReplay extends Pass {
         private final LetterOrigins origins;
         private final TargetHistories histories;
-        private final GroupMoves moves;
+        private final RelatedLogs related;
         private final @Nullable PartitionedLog target;
         private final boolean compactedTarget;
         private final Map<String, Boolean> keepsHistory = new HashMap<>();
@@ -149,7 +145,7 @@ final class GroupReplayCommand extends LetterCommand {
             super(walnut, log);
             this.origins = origins;
             this.histories = histories;
-            this.moves = new GroupMoves(walnut, group, name);
+            this.related = new RelatedLogs(positions, moves, sources);
             this.target = target;
             this.compactedTarget = target != null
                     && walnut.details(target.logs().getFirst()).settings().compactByKey();
@@ -171,10 +167,7 @@ final class GroupReplayCommand extends LetterCommand {
             if (moves.mayHaveUnknownMove(letter, stored)) {
                 checkUnknownMoves();
             }
-            boolean _ = compare(() -> {
-                requireNoLaterLookalike(moves, letter, stored);
-                return false;
-            });
+            requireNoLaterLookalike(letter, stored);
             if (pending.size() == STEP_RECORDS || pendingBytes + original.sizeBytes() > STEP_BYTES) {
                 flush(stored.offset());
             }
@@ -186,7 +179,7 @@ final class GroupReplayCommand extends LetterCommand {
                 throws BadLetterException {
             boolean mayGetBoth = target == null
                     ? original.holder.equals(letter.log())
-                    : target.logs().stream().anyMatch(moves::isReadByGroup) && moves.hasRecord(letter, stored);
+                    : target.logs().stream().anyMatch(positions::isReadByGroup) && sources.hasRecord(letter, stored);
             if (mayGetBoth) {
                 requirePassed(letter.log(), letter);
             }
@@ -213,7 +206,7 @@ final class GroupReplayCommand extends LetterCommand {
             if (moves.wasMovedBackElsewhere(letter, stored)) {
                 requireEvenIfProcessed();
             }
-            requireNoWorkElsewhere(moves, letter, stored);
+            requireNoWorkElsewhere(letter, stored);
             if (!evenIfProcessed && moves.mayHaveHiddenMove(letter, stored)) {
                 throw new BadLetterException(
                         "the group may have processed that record since, in a log that you may not see or that is deleted",
@@ -232,30 +225,30 @@ final class GroupReplayCommand extends LetterCommand {
 
         /** Returns whether a later letter is certain to stand for the same record. */
         private boolean hasLaterLetter(DeadLetter letter, StoredRecord stored, Original original)
-                throws BadLetterException {
+                throws BadInputException {
             if (moves.mayHaveProcessed(letter, stored) && moves.isNameReliable(letter, stored)) {
-                BooleanSupplier recordExists = () -> !original.holder.equals(name) || moves.hasRecord(letter, stored);
-                return compare(() -> isSuperseded(letter, stored, recordExists));
+                BooleanSupplier recordExists = () -> !original.holder.equals(name) || sources.hasRecord(letter, stored);
+                return isSuperseded(letter, stored, recordExists);
             }
             Optional<Instant> end = moves.nameKnownUntil(letter, stored);
             return end.isPresent()
                     && moves.isInDoubt(letter, stored)
-                    && compare(() -> isSupersededBefore(end.orElseThrow(), letter, stored));
+                    && isSupersededBefore(end.orElseThrow(), letter, stored);
         }
 
-        /** Earlier releases replayed any number of letters, so too many to compare are no reason to refuse. */
-        private boolean compare(Comparison comparison) throws BadLetterException {
-            try {
-                return comparesLetters && comparison.findsLaterLetter();
-            } catch (BadInputException e) {
-                warn("there are too many letters to compare, so a record that has failed twice is appended twice");
-                comparesLetters = false;
-                return false;
+        /** As for unknown moves, a program keeps the effect of earlier releases, which replayed any number of letters. */
+        @Override
+        void checkUncompared(DeadLetter letter, StoredRecord stored) throws BadInputException {
+            if (terminal.interactive()
+                    || moves.isInDoubt(letter, stored)
+                    || !moves.mayHaveUnknownMove(letter, stored)) {
+                super.checkUncompared(letter, stored);
             }
+            tooManyLetters = true;
         }
 
         private void requirePassed(String log, DeadLetter letter) throws BadLetterException {
-            if (moves.isAheadOfGroup(log, letter)) {
+            if (positions.isAheadOfGroup(log, letter)) {
                 throw new BadLetterException(
                         "the group has been moved back, and gets that record again from log '" + log + "'",
                         "a replay would give it a second copy",
@@ -279,7 +272,7 @@ final class GroupReplayCommand extends LetterCommand {
 
         /** The partitions of a topic have one history, so {@code --to} must not name any of them either, whatever they are called now. */
         private void requireNoRepeatInHistory(DeadLetter letter, StoredRecord stored, Original original)
-                throws BadLetterException {
+                throws BadInputException, BadLetterException {
             String destination =
                     target == null ? original.target : target.logs().getFirst();
             if (original.record.key().isEmpty()
@@ -289,7 +282,7 @@ final class GroupReplayCommand extends LetterCommand {
             }
             if (withoutPartition(destination).equals(withoutPartition(original.target))
                     || logsOfHistory(destination).stream()
-                            .anyMatch(log -> moves.mayHaveHeld(log, letter, stored, original.record))) {
+                            .anyMatch(log -> related.mayHaveHeld(log, letter, stored, original.record))) {
                 throw new BadLetterException(
                         "log '" + (to == null ? original.target : to)
                                 + "' keeps the history of its keys, which would then have the record twice or out of order",
@@ -302,9 +295,9 @@ final class GroupReplayCommand extends LetterCommand {
         }
 
         private void requireNoSuspectedRepeat(DeadLetter letter, StoredRecord stored, Record record, String destination)
-                throws BadLetterException {
+                throws BadInputException, BadLetterException {
             List<String> logs = logsOfHistory(destination);
-            if (logs.stream().anyMatch(log -> moves.isUnclearIfHeld(log, letter, stored, record))) {
+            if (logs.stream().anyMatch(log -> related.isUnclearIfHeld(log, letter, stored, record))) {
                 throw new BadLetterException(
                         "log '" + to
                                 + "' keeps the history of its keys, and may have had that record, which is trimmed or not readable there",

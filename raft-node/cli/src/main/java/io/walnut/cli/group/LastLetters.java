@@ -4,7 +4,6 @@ import com.google.common.hash.HashCode;
 import com.google.common.hash.Hasher;
 import com.google.common.hash.Hashing;
 import io.walnut.cli.log.Partitions;
-import io.walnut.cli.output.BadInputException;
 import io.walnut.client.DeadLetter;
 import io.walnut.client.Header;
 import io.walnut.client.LogDetails;
@@ -25,27 +24,29 @@ import java.util.function.BiPredicate;
 import java.util.function.BinaryOperator;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Knows the last letter of each record. A group that is moved back can give a record up a second time, and using both letters would repeat
  * it. Letters that have been used count too, so an interrupted run changes nothing.
  */
 final class LastLetters {
-    private static final int MAX_RECORDS = 2_000_000;
+    static final int MAX_RECORDS = 2_000_000;
     private static final Comparator<Place> BY_TIME =
             Comparator.comparingLong(Place::timeMs).thenComparing(Place::log).thenComparingLong(Place::offset);
 
     /** Sorts before every name, so that the copy of a letter in another log does not count as a later one. */
     private static final String OTHER_LOG = "";
 
-    private final Map<HashCode, Place> last = new HashMap<>();
+    /** For each offset and content: the last letter that names each log. */
+    private final Map<HashCode, Map<String, Place>> last = new HashMap<>();
 
     /** For the records that have an incomplete letter, whose content cannot be compared: the last letter from that one on. */
     private final Map<Map.Entry<String, Long>, Place> lastByOffset = new HashMap<>();
 
     private final BiPredicate<DeadLetter, StoredRecord> counts;
-    private final boolean comparesNames;
+    private int records;
 
     /** Where a letter is. */
     record Place(long timeMs, String log, long offset) {
@@ -53,21 +54,17 @@ final class LastLetters {
             this(letter.timestamp().toEpochMilli(), log, letter.offset());
         }
 
+        boolean isAfter(Place other) {
+            return BY_TIME.compare(this, other) > 0;
+        }
+
         String text() {
             return "offset " + offset + " of " + (log.equals(OTHER_LOG) ? "another dead-letter log" : "'" + log + "'");
         }
     }
 
-    /** @param comparesNames false to take letters with equal offsets and content for those of one record, whatever logs they name */
-    LastLetters(
-            Walnut walnut,
-            String group,
-            List<LogDetails> logs,
-            boolean comparesNames,
-            BiPredicate<DeadLetter, StoredRecord> counts)
-            throws BadInputException {
+    LastLetters(Walnut walnut, String group, List<LogDetails> logs, BiPredicate<DeadLetter, StoredRecord> counts) {
         this.counts = counts;
-        this.comparesNames = comparesNames;
         Set<String> named = new HashSet<>();
         for (LogDetails log : logs) {
             named.add(log.log().name());
@@ -94,16 +91,17 @@ final class LastLetters {
         }
     }
 
-    private void read(Walnut walnut, String group, LogDetails log, String label) throws BadInputException {
+    private void read(Walnut walnut, String group, LogDetails log, String label) {
         var all = ReadOptions.from(log.log().startOffset()).skipTrimmed().skipLost();
         try (LogReader reader = walnut.read(log.log().name(), all)) {
-            for (StoredRecord stored; (stored = reader.next()) != null && stored.offset() < log.stableOffset(); ) {
+            for (StoredRecord stored;
+                    isComplete() && (stored = reader.next()) != null && stored.offset() < log.stableOffset(); ) {
                 add(group, label, stored);
             }
         }
     }
 
-    private void add(String group, String log, StoredRecord stored) throws BadInputException {
+    private void add(String group, String log, StoredRecord stored) {
         DeadLetter letter;
         try {
             letter = DeadLetter.of(stored);
@@ -111,15 +109,30 @@ final class LastLetters {
             return; // the command reports it when it gets there
         }
         if (letter.group().equals(group) && counts.test(letter, stored)) {
-            last.merge(record(letter, stored), new Place(log, stored), BinaryOperator.maxBy(BY_TIME));
+            last.compute(
+                    content(letter, stored),
+                    (_, known) -> with(known, letter.log().intern(), new Place(log, stored)));
             if (!letter.complete() || lastByOffset.containsKey(origin(letter))) {
                 lastByOffset.merge(origin(letter), new Place(log, stored), BinaryOperator.maxBy(BY_TIME));
             }
         }
-        if (last.size() + lastByOffset.size() > MAX_RECORDS) {
-            throw new BadInputException("cannot compare the letters of more than " + MAX_RECORDS
-                    + " records; trim the letters that have been used");
+    }
+
+    /** Most contents have a single letter, for which an immutable map is several times smaller. */
+    private Map<String, Place> with(@Nullable Map<String, Place> known, String origin, Place place) {
+        if (known == null) {
+            records++;
+            return Map.of(origin, place);
         }
+        Map<String, Place> all = known.size() == 1 ? new HashMap<>(known) : known;
+        records += all.containsKey(origin) ? 0 : 1;
+        all.merge(origin, place, BinaryOperator.maxBy(BY_TIME));
+        return all;
+    }
+
+    /** Returns false if there are too many letters. Then a later letter may exist although none is found. */
+    boolean isComplete() {
+        return records + lastByOffset.size() <= MAX_RECORDS;
     }
 
     /**
@@ -129,23 +142,34 @@ final class LastLetters {
      */
     Optional<Place> later(DeadLetter letter, String log, StoredRecord stored, BooleanSupplier recordExists) {
         var own = new Place(log, stored);
-        Predicate<Place> isLater = place -> BY_TIME.compare(place, own) > 0;
-        return Optional.ofNullable(last.get(record(letter, stored)))
-                .filter(isLater)
+        return Optional.ofNullable(equalLetters(letter, stored).get(letter.log()))
+                .filter(place -> place.isAfter(own))
                 .or(() -> Optional.ofNullable(lastByOffset.get(origin(letter)))
-                        .filter(isLater)
+                        .filter(place -> place.isAfter(own))
                         .filter(_ -> !letter.complete() || recordExists.getAsBoolean()));
+    }
+
+    /** Returns the other logs that later letters with the same offset and content name. */
+    Stream<String> otherOriginsOfLater(DeadLetter letter, String log, StoredRecord stored) {
+        var own = new Place(log, stored);
+        return equalLetters(letter, stored).entrySet().stream()
+                .filter(each ->
+                        !each.getKey().equals(letter.log()) && each.getValue().isAfter(own))
+                .map(Map.Entry::getKey);
+    }
+
+    private Map<String, Place> equalLetters(DeadLetter letter, StoredRecord stored) {
+        return last.getOrDefault(content(letter, stored), Map.of());
     }
 
     private static Map.Entry<String, Long> origin(DeadLetter letter) {
         return Map.entry(letter.log(), letter.offset());
     }
 
-    /** Includes the content, so that a letter which does not match its record cannot take the place of one that does. */
-    private HashCode record(DeadLetter letter, StoredRecord stored) {
+    /** The offset is not enough, because a letter that does not match its record must not take the place of one that does. */
+    private static HashCode content(DeadLetter letter, StoredRecord stored) {
         Hasher hasher = Hashing.sha256().newHasher().putLong(letter.offset()).putBoolean(letter.complete());
         Consumer<byte[]> field = bytes -> hasher.putInt(bytes.length).putBytes(bytes);
-        field.accept((comparesNames ? letter.log() : "").getBytes(StandardCharsets.UTF_8));
         field.accept(stored.value());
         hasher.putBoolean(stored.key().isPresent());
         stored.key().ifPresent(field);

@@ -2,6 +2,7 @@ package io.walnut.cli.group;
 
 import com.google.common.base.Ascii;
 import com.google.common.base.Joiner;
+import com.google.common.collect.Iterables;
 import io.walnut.cli.group.LetterOrigins.BadLetterException;
 import io.walnut.cli.log.Partitions;
 import io.walnut.cli.options.ClientCommand;
@@ -43,6 +44,8 @@ abstract class LetterCommand extends ClientCommand {
             "add --skip to pass over, for good, all letters that are invalid, too large, not allowed by --log, or from a log that is gone; --skip --dry-run lists them, except for those that are too large";
 
     private static final String REPEATED = "repeated";
+    private static final String REPEATED_ELSEWHERE = "repeated-elsewhere";
+    private static final int MAX_NAMED_LOGS = 3;
     private static final int MAX_REASON_LENGTH = 1_000;
 
     @Parameters(index = "0", paramLabel = "GROUP", description = "Name of the group.")
@@ -82,7 +85,8 @@ abstract class LetterCommand extends ClientCommand {
 
     @Option(
             names = "--even-if-repeated",
-            description = "Use letters that look like later ones, but may be from another log or a copy.")
+            description =
+                    "Use letters that look like later ones, but may be from another log or a copy, or that are too many to compare.")
     boolean evenIfRepeated;
 
     @Option(
@@ -103,7 +107,6 @@ abstract class LetterCommand extends ClientCommand {
     private final Map<String, Long> targets = new TreeMap<>();
     private List<LogDetails> letterLogs = List.of();
     private @Nullable LastLetters lastLetters;
-    private @Nullable LastLetters lastOfAnyLog;
     private @Nullable String otherGroup;
     private long done;
     private long skipped;
@@ -176,6 +179,9 @@ abstract class LetterCommand extends ClientCommand {
     abstract class Pass {
         final Walnut walnut;
         final String name;
+        final SourceLogs sources;
+        final GroupPositions positions;
+        final GroupMoves moves;
         private final LogDetails log;
         private final RestoredLetters fromBackup;
         private long position;
@@ -184,6 +190,9 @@ abstract class LetterCommand extends ClientCommand {
             this.walnut = walnut;
             this.log = log;
             this.name = log.log().name();
+            this.sources = new SourceLogs(walnut);
+            this.positions = new GroupPositions(walnut, group, name, sources);
+            this.moves = new GroupMoves(positions, sources);
             this.fromBackup = new RestoredLetters(walnut, name, restored);
             this.position = log.cursors().getOrDefault(CURSOR_PREFIX + group, 0L);
         }
@@ -197,44 +206,79 @@ abstract class LetterCommand extends ClientCommand {
         /** Returns whether a later letter stands for the same record, so that this one is to be left out. */
         final boolean isSuperseded(DeadLetter letter, StoredRecord stored, BooleanSupplier recordExists)
                 throws BadInputException {
-            return countIfSuperseded(
-                    lastLetters().later(letter, name, stored, recordExists).isPresent());
+            return countIfSuperseded(later(letter, stored, recordExists).isPresent());
         }
 
         /** Like {@link #isSuperseded}, for a letter whose log has had its name only up to a time. */
         final boolean isSupersededBefore(Instant end, DeadLetter letter, StoredRecord stored) throws BadInputException {
-            return countIfSuperseded(lastLetters()
-                    .later(letter, name, stored, () -> false)
+            return countIfSuperseded(later(letter, stored, () -> false)
                     .filter(later -> later.timeMs() <= end.toEpochMilli())
                     .isPresent());
         }
 
-        /** Throws if a later letter may or may not stand for the same record, which only the operator can tell. */
-        final void requireNoLaterLookalike(GroupMoves moves, DeadLetter letter, StoredRecord stored)
+        /**
+         * Throws if a later letter may or may not stand for the same record, which only the operator can tell. One that names another log
+         * has a reason of its own, because logs often get equal records.
+         */
+        final void requireNoLaterLookalike(DeadLetter letter, StoredRecord stored)
                 throws BadInputException, BadLetterException {
-            if (evenIfRepeated && !skippedReasons.contains(REPEATED)) {
-                return;
-            }
             boolean anyName = moves.mayHaveLetterUnderOtherName(letter, stored);
-            if (!anyName && !moves.mayHaveLetterUnderUnreliableName(letter, stored)) {
-                return;
+            if (refuses(REPEATED) && (anyName || moves.mayHaveLetterUnderUnreliableName(letter, stored))) {
+                Optional<LastLetters.Place> later = later(letter, stored, () -> true);
+                if (later.isPresent()) {
+                    throw lookalike(
+                            "the later letter at " + later.get().text()
+                                    + " has the same offset and content, but may be from another log of that name",
+                            REPEATED);
+                }
             }
-            Optional<LastLetters.Place> later =
-                    (anyName ? lastOfAnyLog() : lastLetters()).later(letter, name, stored, () -> true);
-            if (later.isPresent()) {
-                throw new BadLetterException(
-                        "the later letter at " + later.get().text()
-                                + " has the same offset and content, but may be from another log or a copy",
-                        "if it stands for another record, add --even-if-repeated. That decides for all such letters, unless --before-time limits them",
-                        REPEATED);
+            if (refuses(REPEATED_ELSEWHERE) && anyName) {
+                requireNoLookalikeElsewhere(letter, stored);
             }
         }
 
-        private LastLetters lastOfAnyLog() throws BadInputException {
-            if (lastOfAnyLog == null) {
-                lastOfAnyLog = new LastLetters(walnut, group, letterLogs, false, this::replacesEarlierLetters);
+        private void requireNoLookalikeElsewhere(DeadLetter letter, StoredRecord stored) throws BadLetterException {
+            List<String> logs = lastLetters()
+                    .otherOriginsOfLater(letter, name, stored)
+                    .limit(MAX_NAMED_LOGS + 1)
+                    .sorted()
+                    .toList();
+            if (!logs.isEmpty()) {
+                throw lookalike(
+                        "its record is from '" + letter.log()
+                                + "', and a later letter with the same offset and content is from '"
+                                + String.join("', another from '", Iterables.limit(logs, MAX_NAMED_LOGS))
+                                + (logs.size() > MAX_NAMED_LOGS ? "', and more are from further logs" : "'")
+                                + "; two letters stand for one record only if one log is a copy of the other, or was renamed",
+                        REPEATED_ELSEWHERE);
             }
-            return lastOfAnyLog;
+        }
+
+        private boolean refuses(String kindOfRepeat) {
+            return !evenIfRepeated || skippedReasons.contains(kindOfRepeat);
+        }
+
+        private static BadLetterException lookalike(String doubt, String skipReason) {
+            return new BadLetterException(
+                    doubt,
+                    "if no later letter stands for its record, add --even-if-repeated. That decides for all such letters, unless --before-time limits them",
+                    skipReason);
+        }
+
+        private Optional<LastLetters.Place> later(DeadLetter letter, StoredRecord stored, BooleanSupplier recordExists)
+                throws BadInputException {
+            Optional<LastLetters.Place> later = lastLetters().later(letter, name, stored, recordExists);
+            if (later.isEmpty() && !lastLetters().isComplete() && !evenIfRepeated) {
+                checkUncompared(letter, stored);
+            }
+            return later;
+        }
+
+        /** Decides about a letter that may have a later one among more letters than can be compared. */
+        void checkUncompared(DeadLetter letter, StoredRecord stored) throws BadInputException {
+            throw new BadInputException(
+                    "cannot compare the letters of more than " + LastLetters.MAX_RECORDS
+                            + " records; trim the letters that have been used, or add --even-if-repeated if no record has failed twice");
         }
 
         private boolean countIfSuperseded(boolean hasLater) {
@@ -242,9 +286,9 @@ abstract class LetterCommand extends ClientCommand {
             return hasLater;
         }
 
-        private LastLetters lastLetters() throws BadInputException {
+        private LastLetters lastLetters() {
             if (lastLetters == null) {
-                lastLetters = new LastLetters(walnut, group, letterLogs, true, this::replacesEarlierLetters);
+                lastLetters = new LastLetters(walnut, group, letterLogs, this::replacesEarlierLetters);
             }
             return lastLetters;
         }
@@ -259,8 +303,7 @@ abstract class LetterCommand extends ClientCommand {
             }
         }
 
-        final void requireNoWorkElsewhere(GroupMoves moves, DeadLetter letter, StoredRecord stored)
-                throws BadLetterException {
+        final void requireNoWorkElsewhere(DeadLetter letter, StoredRecord stored) throws BadLetterException {
             if (evenIfProcessed) {
                 return;
             }

@@ -43,6 +43,7 @@ class ReplayPermissionsTest {
                 - {who: "client:user", logs: "dead-*", verbs: [append, create]}
                 - {who: "client:user", logs: "narrow-*", verbs: [read, consume]}
                 - {who: "client:user", logs: retries, verbs: [append]}
+                - {who: "client:user", logs: ledger, verbs: [append]}
                 tokens:
                 - {who: "admin:root", sha256: "%s"}
                 - {who: "client:user", sha256: "%s"}
@@ -81,12 +82,15 @@ class ReplayPermissionsTest {
     }
 
     private static Record forgedLetter(String log, String group) {
-        return Record.of("forged".getBytes(UTF_8))
-                .withHeaders(
-                        Stream.of("log=" + log, "offset=0", "group=" + group, "attempts=1", "error=", "complete=true")
-                                .map(field -> field.split("=", 2))
-                                .map(field -> Header.of("walnut-dead-letter-" + field[0], field[1].getBytes(UTF_8)))
-                                .toArray(Header[]::new));
+        return forgedLetter(Record.of("forged".getBytes(UTF_8)), log, group);
+    }
+
+    private static Record forgedLetter(Record content, String log, String group) {
+        return content.withHeaders(
+                Stream.of("log=" + log, "offset=0", "group=" + group, "attempts=1", "error=", "complete=true")
+                        .map(field -> field.split("=", 2))
+                        .map(field -> Header.of("walnut-dead-letter-" + field[0], field[1].getBytes(UTF_8)))
+                        .toArray(Header[]::new));
     }
 
     @Test
@@ -155,6 +159,30 @@ class ReplayPermissionsTest {
             admin.java.purge(admin.java.listDeleted(log).getFirst());
             assertThatThrownBy(() -> user.command(replay)).hasMessageContaining("a log that you may not see");
         }
+    }
+
+    @Test
+    void aHistoryThatTheOperatorCannotReadNeedsADecision() throws Exception {
+        Record event =
+                forgedLetter(Record.of("key".getBytes(UTF_8), "sold".getBytes(UTF_8)), "narrow-detour", "detour");
+        admin.java.createLog("ledger", LogSettings.KEEP_ALL.withIndexKeys(true));
+        admin.java.append("ledger", Record.of("key".getBytes(UTF_8), event.value()));
+        admin.java.createLog("narrow-detour");
+        admin.java.commitCursor("narrow-detour", "detour", 0);
+        admin.java.createLog("narrow-detour.dead");
+        Instant started = Instant.now();
+        await(() -> Instant.now().isAfter(started.plusMillis(1)));
+        admin.java.append("narrow-detour.dead", event);
+
+        String replay = "group replay detour narrow-detour.dead --to ledger";
+        for (String options : List.of("", " --dry-run", " --skip --skip-reason history")) {
+            assertThatThrownBy(() -> user.command(replay + options))
+                    .hasMessageContainingAll("histories of 'ledger'", "the right 'read'", "--force");
+        }
+        assertThat(end("ledger")).isOne();
+
+        user.command(replay + " --force");
+        assertThat(end("ledger")).isEqualTo(2);
     }
 
     @Test

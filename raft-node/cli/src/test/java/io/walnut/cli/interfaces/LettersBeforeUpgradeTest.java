@@ -33,14 +33,7 @@ class LettersBeforeUpgradeTest {
             walnut.createLog("jobs");
             walnut.createLog("dead");
             walnut.append("jobs", Record.of(new byte[1]));
-            try (Worker _ = walnut.worker("g", "jobs")
-                    .onFailure((_, _) -> {})
-                    .deadLetters("dead", 1)
-                    .startForEach((_, _) -> {
-                        throw new IOException("a bug");
-                    })) {
-                await(() -> walnut.describe("dead").endOffset() == 1);
-            }
+            failUntil(walnut, 1);
             assertThat(run(golden, false, "group redeliver g dead --dry-run")).contains("not finalized");
             assertOnlyAScriptReplays(golden);
             run(golden, false, "upgrade finalize");
@@ -49,6 +42,39 @@ class LettersBeforeUpgradeTest {
 
             run(golden, true, "group replay g dead --even-if-processed");
             assertThat(walnut.describe("jobs").endOffset()).isEqualTo(2);
+        }
+    }
+
+    @Test
+    void aNewCursorDoesNotMakeAnOldNameReliable(@TempDir Path directory) throws Exception {
+        var golden = new GoldenNode(directory);
+        try (Node _ = golden.start(Map.of());
+                Walnut walnut = golden.client().build()) {
+            walnut.createLog("jobs");
+            walnut.createLog("dead");
+            walnut.createLog("retries");
+            walnut.append("jobs", Record.of(new byte[1]));
+            failUntil(walnut, 1);
+            walnut.commitCursor("jobs", "g", 0);
+            failUntil(walnut, 2);
+            run(golden, false, "upgrade finalize");
+            walnut.groups().delete("g");
+            walnut.commitCursor("jobs", "g", 1);
+
+            assertThat(run(golden, false, "group replay g dead --to retries --even-if-processed"))
+                    .contains("may be from another log of that name");
+            assertThat(walnut.describe("retries").endOffset()).isZero();
+        }
+    }
+
+    private static void failUntil(Walnut walnut, int letters) throws Exception {
+        try (Worker _ = walnut.worker("g", "jobs")
+                .onFailure((_, _) -> {})
+                .deadLetters("dead", 1)
+                .startForEach((_, _) -> {
+                    throw new IOException("a bug");
+                })) {
+            await(() -> walnut.describe("dead").endOffset() == letters);
         }
     }
 

@@ -29,6 +29,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -505,8 +506,8 @@ class RedeliveryTest {
         walnut.createLog(name + ".retries");
         String replay = "group replay " + name + " " + name + ".dead --even-if-processed --to " + name + ".retries";
         if (fate.equals("renamed")) {
-            assertThat(ports.run("", replay).err()).contains("has the same offset and content");
-            replay += " --skip-reason repeated";
+            assertThat(ports.run("", replay).err()).contains("the same offset and content");
+            replay += " --skip-reason repeated-elsewhere";
         }
         ports.cli("", replay);
         assertThat(values(name + ".retries")).containsExactly("poison");
@@ -547,6 +548,73 @@ class RedeliveryTest {
     }
 
     @Test
+    void aLogThatIsStillEmptyAfterItsRestoreDoesNotHideARepeat(@TempDir Path backups) throws Exception {
+        walnut.createLog("void");
+        walnut.queue("void", "void").create(QueueSettings.DEFAULTS.withDeadLetterLog("void.dead"));
+        ports.cli("", "backup create " + backups);
+        walnut.append("void", record("job"));
+        rejectOne(walnut.queue("void", "void"), "void.dead");
+        walnut.delete("void");
+        ports.cli("", "backup restore-log " + backups + " void --as void");
+        ports.cli("", "log undelete void --as void-wrong");
+        ports.cli("", "group seek void 0 --log void-wrong");
+        JobQueue queue = walnut.queue("void-wrong", "void");
+        queue.reject(List.of(queue.take(1, Duration.ofSeconds(10)).getFirst().receipt()), "a bug");
+        await(() -> walnut.describe("void.dead").endOffset() == 2);
+
+        walnut.createLog("void.retries");
+        String replay = "group replay void void.dead --to void.retries --even-if-processed";
+        assertThat(ports.run("", replay).err()).contains("the same offset and content is from 'void-wrong'");
+        ports.cli("", replay + " --skip-reason repeated-elsewhere");
+        assertThat(values("void.retries")).containsExactly("job");
+    }
+
+    @Test
+    void skippingRepeatsDoesNotSkipAnEqualJobOfAnotherPartition() throws Exception {
+        walnut.partitioned("twins").create(2, LogSettings.KEEP_ALL);
+        JobQueue queue = walnut.queue("twins", "twins");
+        queue.create(QueueSettings.DEFAULTS.withDeadLetterLog("twins.dead"));
+        for (String partition : walnut.partitioned("twins").logs()) {
+            walnut.append(partition, record("rebuild"));
+            queue.reject(
+                    List.of(queue.take(1, Duration.ofSeconds(10)).getFirst().receipt()), "a bug");
+        }
+        await(() -> walnut.describe("twins.dead").endOffset() == 2);
+        ports.cli("", "log rm twins");
+        ports.cli("", "log undelete twins");
+
+        String command = redeliver("twins") + " --even-if-processed --skip-reason repeated";
+        assertThat(ports.run("", command).err()).contains("cannot redeliver", "--skip-reason repeated-elsewhere");
+        assertThat(ports.cli("", command + " --even-if-repeated")).contains("twins/0=1, twins/1=1");
+    }
+
+    @Test
+    void everyLaterLetterUnderAnotherNameCounts() throws Exception {
+        walnut.createLog("nomad");
+        walnut.queue("nomad", "nomad").create(QueueSettings.DEFAULTS.withDeadLetterLog("nomad.dead"));
+        walnut.append("nomad", record("job"));
+        rejectOne(walnut.queue("nomad", "nomad"), "nomad.dead");
+        List<String> names = List.of("nomad", "nomad-b", "nomad-c", "nomad");
+        for (int i = 1; i < names.size(); i++) {
+            awaitLaterTime();
+            walnut.delete(names.get(i - 1));
+            ports.cli("", "log undelete " + names.get(i - 1) + " --as " + names.get(i));
+            ports.cli("", "group seek nomad 0 --log " + names.get(i));
+            JobQueue queue = walnut.queue(names.get(i), "nomad");
+            queue.reject(
+                    List.of(queue.take(1, Duration.ofSeconds(10)).getFirst().receipt()), "a bug");
+            int letters = i + 1;
+            await(() -> walnut.describe("nomad.dead").endOffset() == letters);
+        }
+
+        walnut.createLog("nomad.retries");
+        String replay = "group replay nomad nomad.dead --to nomad.retries --even-if-processed --even-if-repeated"
+                + " --skip-reason repeated-elsewhere";
+        assertThat(ports.run("", replay).err()).contains("is from 'nomad-b', another from 'nomad-c'");
+        assertThat(values("nomad.retries")).containsExactly("job");
+    }
+
+    @Test
     void theLetterOfADrillDoesNotDisplaceThatOfTheOriginal(@TempDir Path backups) throws Exception {
         JobQueue queue = queueWithTimer("drilled", "poison");
         ports.cli("", "backup create " + backups);
@@ -557,7 +625,7 @@ class RedeliveryTest {
         rejectOne(copy, "drilled.copy.dead");
 
         String replay = "group replay drilled drilled.dead --even-if-processed";
-        assertThat(ports.run("", replay).err()).contains("has the same offset and content");
+        assertThat(ports.run("", replay).err()).contains("the same offset and content");
         assertThat(ports.run("", replay + " --force").err()).contains("--even-if-repeated");
         ports.cli("", replay + " --even-if-repeated");
         assertThat(values("drilled")).containsExactly("timer", "poison", "poison");
@@ -592,6 +660,10 @@ class RedeliveryTest {
         String replay = "group replay roundabout roundabout.dead --dry-run --to ";
         assertThat(ports.run("", replay + "spread/1").err()).contains("already has an identical record");
         ports.cli("", replay + "spread.table");
+
+        walnut.createLog("uneven/0", LogSettings.KEEP_ALL.withIndexKeys(true));
+        walnut.createLog("uneven/1");
+        assertThat(ports.run("", replay + "uneven/0").err()).contains("cannot tell", "--force");
     }
 
     @Test
@@ -658,6 +730,60 @@ class RedeliveryTest {
         assertThat(values("ledger")).containsExactly("opened", "held", "sold");
         ports.cli("", replay + " --force");
         assertThat(values("ledger")).containsExactly("opened", "held", "sold", "held");
+    }
+
+    @Test
+    void aHistoryThatIsTooLongToCompareNeedsADecision() throws Exception {
+        create("epic", LogSettings.KEEP_ALL.withIndexKeys(true), "opened", "held");
+        for (int batch = 0; batch < 100; batch++) {
+            walnut.append("epic", Collections.nCopies(1_000, record("later")).toArray(Record[]::new));
+        }
+        create("epic-retries", LogSettings.KEEP_ALL, "held");
+        failAll("epic-retries");
+
+        String replay = "group replay epic-retries epic-retries.dead --to epic --skip-reason history";
+        assertThat(ports.run("", replay).err()).contains("more than 100000 records", "--force");
+        assertThat(walnut.describe("epic").endOffset()).isEqualTo(100_002);
+        ports.cli("", replay + " --force");
+        assertThat(walnut.describe("epic").endOffset()).isEqualTo(100_003);
+    }
+
+    @Test
+    @Tag("slow")
+    void tooManyLettersToCompareNeedADecision() throws Exception {
+        create("flood", LogSettings.KEEP_ALL, "poison");
+        awaitLaterTime();
+        failAll("flood");
+        awaitLaterTime();
+        String beforeTheFlood = " --before-time " + Instant.now();
+        ports.cli("", "group seek flood 0");
+        walnut.commitCursor("flood", "flood", 1);
+        awaitLaterTime();
+        // An incomplete letter counts twice.
+        for (long first = 1; first <= 1_000_000; first += 1_000) {
+            walnut.append(
+                    "flood.dead",
+                    LongStream.range(first, first + 1_000)
+                            .mapToObj(offset -> Record.of(new byte[0])
+                                    .withHeaders(Stream.of(
+                                                    "log=flood",
+                                                    "offset=" + offset,
+                                                    "group=flood",
+                                                    "attempts=1",
+                                                    "error=",
+                                                    "complete=false")
+                                            .map(field -> field.split("=", 2))
+                                            .map(field -> Header.of(
+                                                    "walnut-dead-letter-" + field[0], field[1].getBytes(UTF_8)))
+                                            .toArray(Header[]::new)))
+                            .toArray(Record[]::new));
+        }
+
+        for (String verb : List.of("redeliver", "replay")) {
+            String command = "group " + verb + " flood flood.dead --dry-run --even-if-processed" + beforeTheFlood;
+            assertThat(ports.run("", command).err()).contains("more than 2000000 records", "--even-if-repeated");
+            assertThat(ports.cli("", command + " --even-if-repeated")).contains("flood=1");
+        }
     }
 
     private void purge(String log) {
