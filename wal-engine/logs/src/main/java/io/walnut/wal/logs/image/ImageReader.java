@@ -17,6 +17,7 @@ import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.MalformedException;
+import io.walnut.wal.logs.NewerCommandException;
 import io.walnut.wal.logs.NewerImageException;
 import io.walnut.wal.logs.OpenTransaction;
 import io.walnut.wal.logs.ProducerEpoch;
@@ -136,6 +137,12 @@ public final class ImageReader {
             return header;
         } catch (EOFException e) {
             throw new MalformedException("image: truncated");
+        } catch (RuntimeException | NewerCommandException e) {
+            // The checksum comes last, so damage can first look like a bug, or like a setting of a later release.
+            if (in.endsWithChecksum()) {
+                throw e;
+            }
+            throw new MalformedException("image: wrong checksum, and invalid content: " + e.getMessage());
         }
     }
 

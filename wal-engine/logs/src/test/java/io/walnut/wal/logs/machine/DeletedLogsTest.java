@@ -1,7 +1,9 @@
 package io.walnut.wal.logs.machine;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.walnut.wal.logs.MalformedException;
 import io.walnut.wal.logs.NameChange;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
@@ -48,6 +50,21 @@ class DeletedLogsTest {
         assertThat(loaded.deletedLogs().isRecoverable(id)).isTrue();
         assertThat(state.deletedLogs().wasInTopic(id)).isEqualTo(inTopic);
         assertThat(loaded.deletedLogs().wasInTopic(id)).isEqualTo(inTopic);
+    }
+
+    @Test
+    void eachFlippedBitInTheImageOfADeletedTopicCountsAsDamage() throws Exception {
+        apply(new Command.Upgrade(StateVersion.latest()));
+        apply(new Command.CreateSeries(1, "t", 2, Map.of(), ""));
+        apply(new Command.SoftDelete(2, new LogSeries("t", 1, 2), Command.ANY_OFFSET));
+        byte[] image = LogStateMachineModelTest.save(state);
+
+        for (int bit = 0; bit < image.length * Byte.SIZE; bit++) {
+            byte[] damaged = image.clone();
+            damaged[bit / Byte.SIZE] ^= (byte) (1 << (bit % Byte.SIZE));
+            assertThatThrownBy(() -> LogStateMachine.load(new ByteArrayInputStream(damaged)), "bit %d", bit)
+                    .isExactlyInstanceOf(MalformedException.class);
+        }
     }
 
     @Test
