@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -52,6 +53,16 @@ class SlicesTest {
                         .map(rule -> rule.getName().replace(".btm", "")))
                 .as("the bugs of .ci/slices")
                 .containsExactlyInAnyOrderElementsOf(names("bugs"));
+    }
+
+    @Test
+    void everyPartOfTheSimulatedBugsIsInOneSlice() {
+        List<String> parts = find("SimulatedBugsTest -Dwalnut.part=(\\S+)", slices);
+        assertThat(parts)
+                .isNotEmpty()
+                .isEqualTo(IntStream.rangeClosed(1, parts.size())
+                        .mapToObj(part -> part + "/" + parts.size())
+                        .toList());
     }
 
     @Test

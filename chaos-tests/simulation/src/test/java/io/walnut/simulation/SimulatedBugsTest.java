@@ -3,6 +3,7 @@ package io.walnut.simulation;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.base.Splitter;
+import com.google.common.collect.Lists;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -36,8 +37,18 @@ class SimulatedBugsTest {
         }
     }
 
+    /** With {@code -Dwalnut.part=3/10}, returns every tenth bug, beginning with the third. */
+    static Stream<String> bugsOfPart() throws IOException {
+        List<Integer> part = Splitter.on('/')
+                .splitToStream(System.getProperty("walnut.part", "1/1"))
+                .map(Integer::valueOf)
+                .toList();
+        return Lists.partition(bugs(), part.getLast()).stream()
+                .flatMap(group -> group.stream().skip(part.getFirst() - 1).limit(1));
+    }
+
     @ParameterizedTest
-    @MethodSource("bugs")
+    @MethodSource("bugsOfPart")
     void randomSeedsFindTheBug(String bug, @TempDir Path directory) throws Exception {
         Path agent = Path.of(org.jboss.byteman.agent.Main.class
                 .getProtectionDomain()
