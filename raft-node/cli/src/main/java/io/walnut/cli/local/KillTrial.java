@@ -118,6 +118,7 @@ public final class KillTrial {
                         killed.await(); // so that at least one line is acknowledged after the kill
                     }
                     byte[] line = lines.get(next);
+                    acknowledgements.sent.incrementAndGet();
                     appender.add(line);
                 }
                 if (i > 0) {
@@ -148,7 +149,7 @@ public final class KillTrial {
                 cluster.kill(leader);
             }
             killed = System.nanoTime();
-            next = acknowledgements.nextAfterSilence();
+            next = acknowledgements.nextAfterKill();
         } finally {
             done.countDown();
         }
@@ -226,11 +227,13 @@ public final class KillTrial {
 
     /** Counts acknowledged lines, and detects when acknowledgements resume after a kill. Called by one thread at a time. */
     private static final class Acknowledgements implements Consumer<Appended> {
-        /** Answers that a node sent before it was killed arrive within this time. No election is that fast. */
+        /** Answers that a node sent before it was killed arrive within this time. */
         private static final long SILENCE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
         private final LongConsumer progress;
         private final AtomicLong lines = new AtomicLong();
+        private final AtomicLong sent = new AtomicLong();
+        private volatile long sentBeforeKill;
         private volatile long silentSince;
         private volatile @Nullable CompletableFuture<Long> next;
 
@@ -239,12 +242,13 @@ public final class KillTrial {
         }
 
         /**
-         * Returns a future for the time of the next acknowledgement after a silence, in the time of {@link System#nanoTime}.
-         * Answers that a node sent before it was killed do not count.
+         * Returns a future for the time of the next acknowledgement after a kill, in the time of {@link System#nanoTime}.
+         * Answers that a node sent before it was killed do not count, so it must follow a silence, or include a line that was sent later.
          */
-        CompletableFuture<Long> nextAfterSilence() {
+        CompletableFuture<Long> nextAfterKill() {
             CompletableFuture<Long> future = new CompletableFuture<>();
             silentSince = System.nanoTime();
+            sentBeforeKill = sent.get();
             next = future;
             return future;
         }
@@ -253,11 +257,12 @@ public final class KillTrial {
         public void accept(Appended batch) {
             CompletableFuture<Long> waiting = next;
             long now = System.nanoTime();
-            if (waiting != null && now - silentSince >= SILENCE_NANOS) {
+            long acknowledged = lines.addAndGet(batch.count());
+            if (waiting != null && (now - silentSince >= SILENCE_NANOS || acknowledged > sentBeforeKill)) {
                 waiting.complete(now);
             }
             silentSince = now;
-            progress.accept(lines.addAndGet(batch.count()));
+            progress.accept(acknowledged);
         }
     }
 }
