@@ -209,9 +209,10 @@ class SkippedEntriesTest {
         for (String id : List.of(follower, third)) {
             cluster.stop(id);
             start(id, false, NO_KEY);
+            // Two members that have not heard from the leader since their start could elect one of themselves.
+            cluster.submit("after the restart of " + id);
+            cluster.awaitEqual();
         }
-        cluster.submit("third");
-        cluster.awaitEqual();
         Optional<SkipRequest> entry = key(failTheLeader());
         cluster.stop(leader);
         cluster.submit("acknowledged");
