@@ -34,6 +34,21 @@ final class CheckedRun {
             Duration faultEvery,
             String workload)
             throws Exception {
+        ChaosRun.Result result = evenIfFaultsMiss(cluster, directory, seed, seconds, faults, faultEvery, workload);
+        assertThat(result.injected()).as("injected faults").isNotEmpty();
+        return result;
+    }
+
+    /** For a caller that checks by itself, over several runs, that the faults have hit. */
+    static ChaosRun.Result evenIfFaultsMiss(
+            Cluster cluster,
+            Path directory,
+            long seed,
+            long seconds,
+            List<Fault> faults,
+            Duration faultEvery,
+            String workload)
+            throws Exception {
         ChaosRun.Result result = new ChaosRun(
                         cluster,
                         new ChaosRun.Settings(
@@ -54,7 +69,6 @@ final class CheckedRun {
         assertThat(result.verdict().conclusive()).isTrue();
         assertThat(result.damages()).isEmpty();
         assertThat(result.acknowledged()).isPositive();
-        assertThat(result.injected()).isNotEmpty();
         return result;
     }
 }

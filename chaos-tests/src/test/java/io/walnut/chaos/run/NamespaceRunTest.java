@@ -38,7 +38,9 @@ class NamespaceRunTest {
 
     @Test
     void aClusterOnNetworksAndDisksOfItsOwnKeepsItsGuarantees() throws Exception {
-        run(0, Long.getLong("walnut.seconds", 30), Faults.all());
+        ChaosRun.Result result = run(0, Long.getLong("walnut.seconds", 30), Faults.all());
+
+        assertThat(result.injected()).as("injected faults").isNotEmpty();
     }
 
     @Test
@@ -53,13 +55,14 @@ class NamespaceRunTest {
         runEachFault(1);
     }
 
-    /** A fault may find no target, or miss its turn on a slow machine. Further runs inject only the faults that are left. */
+    /** A fault may find no target, or miss its turn on a slow machine. Further runs give more turns to the faults that are left. */
     private void runEachFault(int half) throws Exception {
         List<Fault> left = new ArrayList<>(
                 Lists.partition(Faults.all(), Math.ceilDiv(Faults.all().size(), 2))
                         .get(half));
         for (int round = 0; round < MOST_ROUNDS && !left.isEmpty(); round++) {
-            ChaosRun.Result result = run(round, (left.size() + 1) * PERIOD.toSeconds() * 3 / 2, List.copyOf(left));
+            long seconds = (left.size() + 1L + 2L * round) * PERIOD.toSeconds() * 3 / 2;
+            ChaosRun.Result result = run(round, seconds, List.copyOf(left));
             left.removeIf(fault -> result.skipped().contains(fault.name())
                     || result.injected().stream().anyMatch(done -> done.fault().equals(fault.name())));
         }
@@ -69,7 +72,7 @@ class NamespaceRunTest {
     private ChaosRun.Result run(int round, long seconds, List<Fault> faults) throws Exception {
         Path own = Files.createDirectory(directory.resolve("run-" + round));
         try (Cluster cluster = ClusterBackends.named(NamespaceCluster.KIND).create(own.resolve("cluster"), 3)) {
-            return CheckedRun.on(cluster, own, SEED + round, seconds, faults, PERIOD);
+            return CheckedRun.evenIfFaultsMiss(cluster, own, SEED + round, seconds, faults, PERIOD, "append-read");
         }
     }
 }
