@@ -22,8 +22,8 @@ import java.util.stream.Stream;
 
 /** Checks what the background jobs must have achieved once they have had enough time. */
 final class FinalChecks {
-    /** An internal log is never deleted. */
-    private static final long EMPTY_LOG_BYTES = 512;
+    /** An internal log is never deleted, and may have retention settings. */
+    private static final long EMPTY_LOG_BYTES = 560;
 
     private static final Path OPEN_FILES = Path.of("/proc/self/fd");
 

@@ -3,6 +3,8 @@ package io.walnut.wal.logs.machine;
 import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.HeapUsage.Kind;
 import io.walnut.wal.logs.KnownTopic;
+import io.walnut.wal.logs.LogPolicy;
+import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
@@ -155,10 +157,14 @@ public record HeapLimit(long bytes) {
      */
     public static long seriesBytes(LogStateMachine state, Command command) {
         return switch (command) {
-            case Command.CreateSeries create -> HeapMeter.seriesBytes(create.name(), create.count());
-            case Command.GrowSeries(long _, LogSeries series, int newCount) ->
-                HeapMeter.seriesBytes(series.name(), newCount - series.count())
-                        + (newCount - series.count()) * inheritedBytes(state.catalog.log(series.logName(0)));
+            case Command.CreateSeries create -> HeapMeter.seriesBytes(create.name(), create.count(), retention(create));
+            case Command.GrowSeries(long _, LogSeries series, int newCount) -> {
+                LogState first = state.catalog.log(series.logName(0));
+                int added = newCount - series.count();
+                yield HeapMeter.seriesBytes(
+                                series.name(), added, first == null ? LogSettings.KEEP_ALL : first.settings())
+                        + added * inheritedBytes(first);
+            }
             case Command.ConfigureTopicQueue configure ->
                 newCursors(state, configure.series(), configure.queue()) * QUEUE_BYTES;
             case Command.Lease lease when lease.wholeTopic() -> partitions(state, lease.logId()) * CURSOR_BYTES;
@@ -172,6 +178,14 @@ public record HeapLimit(long bytes) {
                         .count());
             default -> 0;
         };
+    }
+
+    private static LogSettings retention(Command.CreateSeries create) {
+        try {
+            return LogPolicy.changed(LogSettings.KEEP_ALL, create.settings());
+        } catch (IllegalArgumentException e) {
+            return LogSettings.KEEP_ALL; // such a command creates nothing
+        }
     }
 
     private static long partitions(LogStateMachine state, long logId) {

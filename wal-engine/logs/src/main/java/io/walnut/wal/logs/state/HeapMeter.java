@@ -4,6 +4,7 @@ import io.walnut.wal.logs.Boundaries;
 import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.HeapUsage.Amount;
 import io.walnut.wal.logs.KeyMetadata;
+import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.TopicState;
 import io.walnut.wal.logs.check.Violations;
 import java.util.HashSet;
@@ -21,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <ul>
  *   <li>a log takes 155 B while it is empty, and 265 B with a batch and a producer. Its first setting, cursor or writer epoch adds up
- *       to 280 B, and each archived extent 150 B;
+ *       to 450 B, and each archived extent 150 B;
  *   <li>a cursor takes 145 B, or 200 B while it is leased;
  *   <li>a range of unfinished jobs takes 168 B, plus its error;
  *   <li>a producer takes 240 B, plus 45 B for each further batch up to 32, and much less in an idle log with up to 16 producers;
@@ -32,6 +33,7 @@ public final class HeapMeter {
     private static final int LOG_BYTES = 120;
     private static final int FIRST_BATCH_BYTES = 40;
     private static final int EXTRAS_BYTES = 304;
+    private static final int RETENTION_BYTES = 48;
     private static final int EXTENT_BYTES = 152;
     private static final int HOLD_BYTES = 64;
     private static final int BATCH_BYTES = 8;
@@ -77,8 +79,16 @@ public final class HeapMeter {
     }
 
     /** Returns about the heap that this many new logs of a series take, if they have settings. */
-    public static long seriesBytes(String name, long logs) {
-        return logs * (LOG_BYTES + arrayBytes(name.length() + "/99999".length()) + EXTRAS_BYTES);
+    public static long seriesBytes(String name, long logs, LogSettings retention) {
+        return logs
+                * (LOG_BYTES
+                        + arrayBytes(name.length() + "/99999".length())
+                        + EXTRAS_BYTES
+                        + retentionBytes(retention));
+    }
+
+    private static long retentionBytes(LogSettings retention) {
+        return retention.equals(LogSettings.KEEP_ALL) ? 0 : RETENTION_BYTES;
     }
 
     private static long topicBytes(TopicState topic) {
@@ -142,6 +152,7 @@ public final class HeapMeter {
                                     ? EXTRAS_BYTES
                                             + stringBytes(log.attributes())
                                             + stringBytes(log.originalName())
+                                            + retentionBytes(log.settings())
                                             + topicBytes(log.topic())
                                             + boundaryBytes(log.boundaries())
                                             + keyMetadataBytes(log.keyMetadata())

@@ -75,12 +75,12 @@ class SeriesCommandsTest {
     @Test
     void theLargestSeriesIsOneCommandAndCountsAgainstTheHeapInAdvance() {
         Command create = create("t", LogSeries.MAX_LOGS);
-        assertThat(new HeapLimit(30 << 20).refuses(logs.state, create)).contains(HeapUsage.Kind.LOGS);
-        assertThat(new HeapLimit(43 << 20).refuses(logs.state, create)).isEmpty();
+        assertThat(new HeapLimit(47 << 20).refuses(logs.state, create)).contains(HeapUsage.Kind.LOGS);
+        assertThat(new HeapLimit(48 << 20).refuses(logs.state, create)).isEmpty();
 
         logs.apply(create);
         assertThat(logs.state.logs().size()).isEqualTo(LogSeries.MAX_LOGS);
-        assertThat(logs.state.heapUsage().bytes()).isBetween(30L << 20, 43L << 20);
+        assertThat(logs.state.heapUsage().bytes()).isBetween(47L << 20, 48L << 20);
         logs.apply(new Command.DeleteSeries(new LogSeries("t", 1, LogSeries.MAX_LOGS)));
         assertThat(logs.state.heapUsage().bytes()).isZero();
     }
