@@ -732,6 +732,43 @@ class RedeliveryTest {
         assertThat(values("ledger")).containsExactly("opened", "held", "sold", "held");
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aLatePurgeDoesNotMixALogUpWithItsSuccessor(boolean successorIsMovedBack) throws Exception {
+        String name = "heir-" + successorIsMovedBack;
+        create(name, LogSettings.KEEP_ALL, "poison");
+        awaitLaterTime();
+        failAll(name);
+        if (!successorIsMovedBack) {
+            ports.cli("", "group seek " + name + " 0");
+        }
+        awaitLaterTime();
+        walnut.delete(name);
+        awaitLaterTime();
+        create(name, LogSettings.KEEP_ALL, successorIsMovedBack ? "other" : "poison");
+        awaitLaterTime();
+        try (Worker _ = worker(name).deadLetters(name + ".dead", 1).startForEach((_, _) -> {
+            throw new IOException("a bug");
+        })) {
+            await(() -> walnut.describe(name + ".dead").endOffset() == 2);
+        }
+        walnut.purge(walnut.listDeleted(name).getFirst());
+        walnut.createLog(name + ".retries");
+
+        String replay = "group replay " + name + " " + name + ".dead --to " + name + ".retries";
+        if (successorIsMovedBack) {
+            ports.cli("", "group seek " + name + " 0");
+            walnut.delete(name);
+            walnut.purge(walnut.listDeleted(name).getFirst());
+            assertThat(ports.run("", replay).err())
+                    .contains("cannot replay the letter at offset 1", "may have processed");
+            assertThat(values(name + ".retries")).containsExactly("poison");
+        } else {
+            ports.cli("", replay + " --even-if-processed --even-if-repeated");
+            assertThat(values(name + ".retries")).containsExactly("poison", "poison");
+        }
+    }
+
     @Test
     void aHistoryThatIsTooLongToCompareNeedsADecision() throws Exception {
         create("epic", LogSettings.KEEP_ALL.withIndexKeys(true), "opened", "held");

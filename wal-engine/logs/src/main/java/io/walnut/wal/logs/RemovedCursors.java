@@ -8,7 +8,11 @@ import java.util.List;
  * @param sinceMs the time of the switch to a version that stores these. Nothing is known about earlier removals
  */
 public record RemovedCursors(long sinceMs, Evicted evicted, List<Entry> entries) {
-    /** The last removal of a cursor from one log. */
+    /**
+     * The last removal of a cursor from one log.
+     *
+     * @param removedMs for a purged log, the time of its deletion
+     */
     public record Entry(long nameHash, long removedMs, CursorSummary cursor) {
         /** Returns whether the cursor may have processed records that another log has too. */
         public boolean isWorkInCopy() {

@@ -6,6 +6,7 @@ import io.walnut.wal.logs.RemovedCursors.Entry;
 import io.walnut.wal.logs.RemovedCursors.Evicted;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.KeyHash;
+import io.walnut.wal.logs.state.Deletion;
 import io.walnut.wal.logs.state.LogState;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -50,14 +51,17 @@ final class RemovedCursorTable {
     /** Call this before the cursor is removed, so that a reader who looks at the log first finds it in one of the two places. */
     void add(LogState log, String cursor) {
         if (applied.version() >= StateVersion.REDELIVERIES && log.endOffset() > 0) {
-            log.summarize(cursor).ifPresent(summary -> add(KeyHash.ofName(cursor), summary));
+            // Another log can have had the name between a deletion and its purge.
+            Deletion deletion = log.deletion();
+            long removedMs = deletion == null ? clock.lastTimestampMs() : deletion.timestampMs();
+            log.summarize(cursor).ifPresent(summary -> add(KeyHash.ofName(cursor), removedMs, summary));
         }
     }
 
-    private synchronized void add(long nameHash, CursorSummary cursor) {
+    private synchronized void add(long nameHash, long removedMs, CursorSummary cursor) {
         var key = new Key(nameHash, cursor.log().logId());
         Entry earlier = inCopies.containsKey(key) ? inCopies.remove(key) : others.remove(key);
-        put(new Entry(nameHash, clock.lastTimestampMs(), earlier == null ? cursor : cursor.after(earlier.cursor())));
+        put(new Entry(nameHash, removedMs, earlier == null ? cursor : cursor.after(earlier.cursor())));
     }
 
     private void put(Entry entry) {
