@@ -12,7 +12,7 @@ import java.util.Set;
 
 /** Recognizes the copies of dead letters that would count as new ones, because they go to the dead-letter log of their group. */
 public final class CopiedLetters {
-    private static final String GROUP_HEADER = "walnut-dead-letter-group";
+    private static final String GROUP_HEADER = LetterOrigins.HEADER_PREFIX + "group";
     private static final int MAX_REMEMBERED_GROUPS = 10_000;
 
     private final Walnut walnut;

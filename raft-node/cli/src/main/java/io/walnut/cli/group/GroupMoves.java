@@ -106,9 +106,15 @@ final class GroupMoves {
 
     /** Returns whether the record of a letter may have failed again in a log of the same name, which may also be another log. */
     boolean mayHaveLetterUnderUnreliableName(DeadLetter letter, StoredRecord stored) {
-        return !isNameReliable(letter, stored)
-                && (isInDoubt(letter, stored)
-                        || (mayHaveProcessed(letter, stored) && sources.isFromCurrentLog(letter, stored)));
+        return !isNameReliable(letter, stored) && isInDoubt(letter, stored);
+    }
+
+    /** For a letter from before moves were stored: returns whether another log may be its log under a new name, a copy or the original. */
+    boolean mayShareRecords(String log, DeadLetter letter, StoredRecord stored) {
+        return !SourceLogs.isOtherPartition(log, letter)
+                && (!positions.readsLogOf(letter, stored)
+                        || !positions.isReadByGroup(log)
+                        || sources.createdAt(log).equals(sources.createdAt(letter.log())));
     }
 
     /** For a log that the group no longer reads: returns the time up to which letters with its name are known to be from it. */

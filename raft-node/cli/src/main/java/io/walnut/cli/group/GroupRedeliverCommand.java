@@ -75,7 +75,7 @@ final class GroupRedeliverCommand extends LetterCommand {
         }
 
         @Override
-        void add(DeadLetter letter, StoredRecord stored) throws IOException, BadLetterException {
+        void requireOrigin(DeadLetter letter, StoredRecord stored) throws BadInputException, BadLetterException {
             origins.requireNamed(letter);
             LogDetails origin = origins.log(letter);
             if (origin.settings().compactByKey() && !origins.isQueue(origin)) {
@@ -88,8 +88,14 @@ final class GroupRedeliverCommand extends LetterCommand {
                 throw new BadLetterException(
                         "its record in log '" + letter.log() + "' is gone, or you may not read it",
                         "append the letter's copy to another log with 'walnut group replay --to'",
-                        "gone");
+                        SkipReasons.GONE);
             }
+        }
+
+        @Override
+        void add(DeadLetter letter, StoredRecord stored) throws IOException, BadLetterException {
+            requireOrigin(letter, stored);
+            LogDetails origin = origins.log(letter);
             if (moves.mayHaveProcessed(letter, stored)) {
                 if (moves.isNameReliable(letter, stored) && isSuperseded(letter, stored, () -> true)) {
                     return;
@@ -117,7 +123,9 @@ final class GroupRedeliverCommand extends LetterCommand {
                     + "' is compacted by key, so the workers would get an old value after the newer ones";
             return origin.cursors().getOrDefault(group, 0L) <= letter.offset()
                     ? new BadLetterException(
-                            reason, "they have yet to read that record again, so its letter is not needed", "unread")
+                            reason,
+                            "they have yet to read that record again, so its letter is not needed",
+                            SkipReasons.UNREAD)
                     : new BadLetterException(
                             reason,
                             "stop them, pass over the letters, and then let them read again from there with 'walnut group seek "
@@ -125,7 +133,7 @@ final class GroupRedeliverCommand extends LetterCommand {
                                     + " "
                                     + letter.offset() + " --log " + letter.log()
                                     + "'",
-                            "compacted:" + letter.log());
+                            SkipReasons.compacted(letter.log()));
         }
 
         @Override

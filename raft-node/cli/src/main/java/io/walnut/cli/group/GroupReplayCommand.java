@@ -36,6 +36,9 @@ import picocli.CommandLine.Option;
             "All readers of those logs get them again; 'walnut group redeliver' avoids that. Each letter is used once."
         })
 final class GroupReplayCommand extends LetterCommand {
+    static final String FORCE_WARNING =
+            "That decides for all such letters, unless --before-time limits them, and includes --skip; with --dry-run, it lists the letters that it would skip";
+
     private static final int STEP_BYTES = 256 << 10;
 
     @Option(names = "--to", paramLabel = "LOG", description = "Append the records to this log or topic instead.")
@@ -83,10 +86,11 @@ final class GroupReplayCommand extends LetterCommand {
                         .anyMatch(log -> target.logs().contains(log.log().name()))) {
             throw new BadInputException("--to names the dead-letter log itself; expected another log");
         }
+        var scopes = new HistoryScopes(walnut);
         var histories = new TargetHistories(walnut);
         var origins = new LetterOrigins(walnut, group, letters, named);
         run(logs.stream()
-                .map(log -> new LogReplay(walnut, origins, histories, log, target))
+                .map(log -> new LogReplay(walnut, origins, scopes, histories, log, target))
                 .toList());
         if (doubtful > 0) {
             warn("letters from before the upgrade to 0.6.0 was finalized, which could not be checked for a later seek: "
@@ -108,8 +112,9 @@ final class GroupReplayCommand extends LetterCommand {
 
     private void requireHarmless(LogDetails source) throws BadInputException {
         // --force does not let a record into a history again.
-        String advice =
-                "replay them into another log with --to" + (source.settings().indexKeys() ? "" : ", or add --force");
+        boolean keepsHistory =
+                source.settings().indexKeys() && !source.settings().compactByKey();
+        String advice = "replay them into another log with --to" + (keepsHistory ? "" : ", or add --force");
         String name = source.log().name();
         if (source.settings().compactByKey()) {
             throw new BadInputException(
@@ -126,12 +131,10 @@ final class GroupReplayCommand extends LetterCommand {
 
     private final class LogReplay extends Pass {
         private final LetterOrigins origins;
+        private final HistoryScopes scopes;
         private final TargetHistories histories;
         private final RelatedLogs related;
         private final @Nullable PartitionedLog target;
-        private final boolean compactedTarget;
-        private final Map<String, Boolean> keepsHistory = new HashMap<>();
-        private final Map<String, List<String>> logsOfHistories = new HashMap<>();
         private final Map<String, CopiedLetters> copiedLetters = new HashMap<>();
         private final List<Original> pending = new ArrayList<>();
         private long pendingBytes;
@@ -139,16 +142,16 @@ final class GroupReplayCommand extends LetterCommand {
         LogReplay(
                 Walnut walnut,
                 LetterOrigins origins,
+                HistoryScopes scopes,
                 TargetHistories histories,
                 LogDetails log,
                 @Nullable PartitionedLog target) {
             super(walnut, log);
             this.origins = origins;
+            this.scopes = scopes;
             this.histories = histories;
             this.related = new RelatedLogs(positions, moves, sources);
             this.target = target;
-            this.compactedTarget = target != null
-                    && walnut.details(target.logs().getFirst()).settings().compactByKey();
         }
 
         @Override
@@ -171,6 +174,7 @@ final class GroupReplayCommand extends LetterCommand {
             if (pending.size() == STEP_RECORDS || pendingBytes + original.sizeBytes() > STEP_BYTES) {
                 flush(stored.offset());
             }
+            histories.add(original.record);
             pending.add(original);
             pendingBytes += original.sizeBytes();
         }
@@ -213,7 +217,7 @@ final class GroupReplayCommand extends LetterCommand {
                         "undelete that log if it is deleted, or run the command with the right 'read' on log '"
                                 + letter.log()
                                 + "', or on all logs if the group no longer reads that one, or add --even-if-processed if the group has not processed the record",
-                        "processed");
+                        SkipReasons.PROCESSED);
             }
         }
 
@@ -252,7 +256,7 @@ final class GroupReplayCommand extends LetterCommand {
                 throw new BadLetterException(
                         "the group has been moved back, and gets that record again from log '" + log + "'",
                         "a replay would give it a second copy",
-                        "unread");
+                        SkipReasons.UNREAD);
             }
         }
 
@@ -266,64 +270,86 @@ final class GroupReplayCommand extends LetterCommand {
                         "its record is a dead letter of group '" + owner.get()
                                 + "', for which the copy would count as a new one",
                         "use 'walnut group redeliver', or replay into another log with --to",
-                        "letter");
+                        SkipReasons.LETTER);
             }
         }
 
-        /** The partitions of a topic have one history, so {@code --to} must not name any of them either, whatever they are called now. */
         private void requireNoRepeatInHistory(DeadLetter letter, StoredRecord stored, Original original)
                 throws BadInputException, BadLetterException {
-            String destination =
-                    target == null ? original.target : target.logs().getFirst();
-            if (original.record.key().isEmpty()
-                    || !keepsHistory.computeIfAbsent(
-                            destination, log -> walnut.details(log).settings().indexKeys())) {
+            Optional<String> destination = destination(letter, original.record).filter(scopes::keepsHistory);
+            if (destination.isEmpty()) {
                 return;
             }
-            if (withoutPartition(destination).equals(withoutPartition(original.target))
-                    || logsOfHistory(destination).stream()
-                            .anyMatch(log -> related.mayHaveHeld(log, letter, stored, original.record))) {
+            if (target == null || isHistoryOf(letter, stored, original.record, destination.get(), target.logs())) {
                 throw new BadLetterException(
                         "log '" + (to == null ? original.target : to)
                                 + "' keeps the history of its keys, which would then have the record twice or out of order",
                         "use 'walnut group redeliver' while the log has the record, or replay into another log with --to",
-                        "history");
+                        SkipReasons.HISTORY);
             }
-            if (target != null && !force) {
-                requireNoSuspectedRepeat(letter, stored, original.record, destination);
+            if (!force) {
+                requireNoSuspectedRepeat(letter, stored, original.record, scopes.of(destination.get()));
             }
         }
 
-        private void requireNoSuspectedRepeat(DeadLetter letter, StoredRecord stored, Record record, String destination)
+        /** Returns the log that gets a record, unless that has no key. The partitions of a topic can differ in their settings. */
+        private Optional<String> destination(DeadLetter letter, Record record) {
+            List<String> logs = target == null ? List.of(letter.log()) : target.logs();
+            return record.key().map(key -> logs.get(PartitionedLog.partitionOf(key, logs.size())));
+        }
+
+        /** The partitions of a topic have one history, so {@code --to} must not name any of them either, whatever they are called now. */
+        private boolean isHistoryOf(
+                DeadLetter letter, StoredRecord stored, Record record, String destination, List<String> targets) {
+            HistoryScopes.Scope scope = scopes.of(destination);
+            String common = HistoryScopes.commonName(destination);
+            boolean areSeparate = !scope.mayBeTopic()
+                    && !destination.equals(common)
+                    && !letter.log().equals(common)
+                    && !targets.contains(letter.log());
+            return (common.equals(HistoryScopes.commonName(letter.log())) && !areSeparate)
+                    || (scope.mayBeTopic() ? scope.logs() : targets)
+                            .stream().anyMatch(log -> related.mayHaveHeld(log, letter, stored, record));
+        }
+
+        private void requireNoSuspectedRepeat(
+                DeadLetter letter, StoredRecord stored, Record record, HistoryScopes.Scope scope)
                 throws BadInputException, BadLetterException {
-            List<String> logs = logsOfHistory(destination);
-            if (logs.stream().anyMatch(log -> related.isUnclearIfHeld(log, letter, stored, record))) {
-                throw new BadLetterException(
+            if (histories.hasIdentical(scope, record, describe(stored.offset()))) {
+                throw mayBeInHistory(
+                        "the history of its key in '" + scope.name()
+                                + "' already has an identical record, or gets one from an earlier letter",
+                        "it is another event");
+            }
+            if (scope.kind() == HistoryScopes.Kind.NUMBERED
+                    && scope.logs().stream()
+                            .anyMatch(log ->
+                                    log.equals(letter.log()) || related.mayHaveHeld(log, letter, stored, record))) {
+                throw mayBeInHistory(
+                        "the numbered logs of '" + scope.name() + "' may have had that record",
+                        "nobody reads their histories through that name");
+            }
+            if (scope.logs().stream().anyMatch(log -> related.isUnclearIfHeld(log, letter, stored, record))) {
+                throw mayBeInHistory(
                         "log '" + to
                                 + "' keeps the history of its keys, and may have had that record, which is trimmed or not readable there",
-                        "replay into another log with --to, or add --force if that log is neither the letter's, nor a copy or the original of it",
-                        "history");
-            }
-            String history = logs.size() == 1 ? destination : withoutPartition(destination);
-            if (!compactedTarget && histories.hadIdentical(history, record, stored.timestamp())) {
-                throw new BadLetterException(
-                        "the history of its key in log '" + to
-                                + "' already has an identical record, from which an earlier replay may have copied it",
-                        "replay into another log with --to, or add --force if it is another event",
-                        "history");
+                        "that log is neither the letter's, nor a copy or the original of it");
             }
         }
 
-        private List<String> logsOfHistory(String destination) {
-            return logsOfHistories.computeIfAbsent(destination, log -> {
-                try {
-                    List<String> partitions =
-                            walnut.partitioned(withoutPartition(log)).logs();
-                    return partitions.contains(log) ? partitions : List.of(log);
-                } catch (WalnutException.LogNotFound | WalnutException.PermissionDenied e) {
-                    return List.of(log);
-                }
-            });
+        private static BadLetterException mayBeInHistory(String doubt, String condition) {
+            return new BadLetterException(
+                    doubt,
+                    "replay into another log with --to, or add --force if " + condition + ". " + FORCE_WARNING,
+                    SkipReasons.MAYBE_IN_HISTORY);
+        }
+
+        @Override
+        void requireOrigin(DeadLetter letter, StoredRecord stored) throws BadInputException, BadLetterException {
+            origins.requireNamed(letter);
+            if (target == null || !letter.complete()) {
+                var _ = source(letter, stored);
+            }
         }
 
         private Original original(DeadLetter letter, StoredRecord stored) throws IOException, BadLetterException {
@@ -339,19 +365,30 @@ final class GroupReplayCommand extends LetterCommand {
             if (target == null && !force) {
                 requireHarmless(origin);
             }
-            StoredRecord source = origins.record(letter, stored).orElse(null);
+            StoredRecord source = source(letter, stored).orElse(null);
             if (source == null) {
+                unchecked++;
+                return inLetter;
+            }
+            boolean compacted = destination(letter, source.record())
+                    .filter(scopes::isCompacted)
+                    .isPresent();
+            Record record = compacted ? source.record() : source.record().withoutTimeToLive();
+            return new Original(stored.offset(), letter.log(), record, letter.log(), source.offset());
+        }
+
+        /** Returns the record of a letter, or empty if the letter's copy is to stand for it. */
+        private Optional<StoredRecord> source(DeadLetter letter, StoredRecord stored)
+                throws BadInputException, BadLetterException {
+            Optional<StoredRecord> source = origins.record(letter, stored);
+            if (source.isEmpty()) {
                 if (!letter.complete()) {
                     throw new BadLetterException(
                             "it does not hold its record, and log '" + letter.log() + "' no longer has that");
                 }
                 origins.requireTrusted(letter);
-                unchecked++;
-                return inLetter;
             }
-            boolean compacted = target == null ? origin.settings().compactByKey() : compactedTarget;
-            Record record = compacted ? source.record() : source.record().withoutTimeToLive();
-            return new Original(stored.offset(), letter.log(), record, letter.log(), source.offset());
+            return source;
         }
 
         @Override
@@ -432,9 +469,5 @@ final class GroupReplayCommand extends LetterCommand {
             throw new BadLetterException(
                     String.valueOf(e.getMessage()), "no log accepts it, so pass over it with --skip");
         }
-    }
-
-    private static String withoutPartition(String log) {
-        return log.replaceFirst("/[0-9]+$", "");
     }
 }

@@ -20,11 +20,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.function.BiPredicate;
 import java.util.function.BinaryOperator;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -58,8 +58,13 @@ final class LastLetters {
             return BY_TIME.compare(this, other) > 0;
         }
 
+        /** Returns whether it is in a dead-letter log of the group that the command does not go through. */
+        boolean isInOtherLog() {
+            return log.equals(OTHER_LOG);
+        }
+
         String text() {
-            return "offset " + offset + " of " + (log.equals(OTHER_LOG) ? "another dead-letter log" : "'" + log + "'");
+            return "offset " + offset + " of " + (isInOtherLog() ? "another dead-letter log" : "'" + log + "'");
         }
     }
 
@@ -149,13 +154,13 @@ final class LastLetters {
                         .filter(_ -> !letter.complete() || recordExists.getAsBoolean()));
     }
 
-    /** Returns the other logs that later letters with the same offset and content name. */
-    Stream<String> otherOriginsOfLater(DeadLetter letter, String log, StoredRecord stored) {
+    /** Returns the later letters with the same offset and content that name other logs, sorted by those. The caller may change the map. */
+    Map<String, Place> laterFromOtherLogs(DeadLetter letter, String log, StoredRecord stored) {
         var own = new Place(log, stored);
-        return equalLetters(letter, stored).entrySet().stream()
-                .filter(each ->
-                        !each.getKey().equals(letter.log()) && each.getValue().isAfter(own))
-                .map(Map.Entry::getKey);
+        Map<String, Place> later = new TreeMap<>(equalLetters(letter, stored));
+        later.remove(letter.log());
+        later.values().removeIf(place -> !place.isAfter(own));
+        return later;
     }
 
     private Map<String, Place> equalLetters(DeadLetter letter, StoredRecord stored) {

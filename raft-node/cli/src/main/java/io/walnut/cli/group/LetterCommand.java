@@ -15,6 +15,7 @@ import io.walnut.client.CursorMove;
 import io.walnut.client.DeadLetter;
 import io.walnut.client.LogDetails;
 import io.walnut.client.LogReader;
+import io.walnut.client.ReadOptions;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
@@ -43,8 +44,6 @@ abstract class LetterCommand extends ClientCommand {
     static final String SKIP_ADVICE =
             "add --skip to pass over, for good, all letters that are invalid, too large, not allowed by --log, or from a log that is gone; --skip --dry-run lists them, except for those that are too large";
 
-    private static final String REPEATED = "repeated";
-    private static final String REPEATED_ELSEWHERE = "repeated-elsewhere";
     private static final int MAX_NAMED_LOGS = 3;
     private static final int MAX_REASON_LENGTH = 1_000;
 
@@ -69,6 +68,7 @@ abstract class LetterCommand extends ClientCommand {
     @Option(
             names = "--skip-reason",
             paramLabel = "REASON",
+            converter = SkipReasons.class,
             description =
                     "Report and skip the valid letters that are refused for this reason, which the refusal names. Can be repeated.")
     List<String> skippedReasons = List.of();
@@ -200,6 +200,10 @@ abstract class LetterCommand extends ClientCommand {
         /** Checks a letter of the group, and adds it to the next step. */
         abstract void add(DeadLetter letter, StoredRecord stored) throws IOException, BadLetterException;
 
+        /** Throws unless the log that a letter names lets the command use it. */
+        abstract void requireOrigin(DeadLetter letter, StoredRecord stored)
+                throws BadInputException, BadLetterException;
+
         /** Takes the step for the added letters, which are all below {@code next}. Does nothing if there are none. */
         abstract void flush(long next) throws IOException;
 
@@ -218,51 +222,79 @@ abstract class LetterCommand extends ClientCommand {
 
         /**
          * Throws if a later letter may or may not stand for the same record, which only the operator can tell. One that names another log
-         * has a reason of its own, because logs often get equal records.
+         * has a reason of its own, because logs often get equal records. So has one that the command would refuse, because skipping both
+         * would lose the record.
          */
         final void requireNoLaterLookalike(DeadLetter letter, StoredRecord stored)
                 throws BadInputException, BadLetterException {
             boolean anyName = moves.mayHaveLetterUnderOtherName(letter, stored);
-            if (refuses(REPEATED) && (anyName || moves.mayHaveLetterUnderUnreliableName(letter, stored))) {
-                Optional<LastLetters.Place> later = later(letter, stored, () -> true);
-                if (later.isPresent()) {
-                    throw lookalike(
-                            "the later letter at " + later.get().text()
-                                    + " has the same offset and content, but may be from another log of that name",
-                            REPEATED);
-                }
+            boolean isUnknown = moves.mayHaveUnknownMove(letter, stored);
+            if ((evenIfRepeated && skippedReasons.isEmpty())
+                    || !(anyName || isUnknown || moves.mayHaveLetterUnderUnreliableName(letter, stored))) {
+                return;
             }
-            if (refuses(REPEATED_ELSEWHERE) && anyName) {
-                requireNoLookalikeElsewhere(letter, stored);
+            Optional<LastLetters.Place> sameName = later(letter, stored, () -> true);
+            if (sameName.filter(this::wouldUse).isPresent()) {
+                requireDecision(SkipReasons.REPEATED, underSameName(sameName.orElseThrow()));
             }
-        }
-
-        private void requireNoLookalikeElsewhere(DeadLetter letter, StoredRecord stored) throws BadLetterException {
-            List<String> logs = lastLetters()
-                    .otherOriginsOfLater(letter, name, stored)
+            Map<String, LastLetters.Place> others = lastLetters().laterFromOtherLogs(letter, name, stored);
+            others.keySet().removeIf(log -> !anyName && !(isUnknown && moves.mayShareRecords(log, letter, stored)));
+            List<String> usable = others.entrySet().stream()
+                    .filter(each -> wouldUse(each.getValue()))
+                    .map(Map.Entry::getKey)
                     .limit(MAX_NAMED_LOGS + 1)
-                    .sorted()
                     .toList();
-            if (!logs.isEmpty()) {
-                throw lookalike(
-                        "its record is from '" + letter.log()
-                                + "', and a later letter with the same offset and content is from '"
-                                + String.join("', another from '", Iterables.limit(logs, MAX_NAMED_LOGS))
-                                + (logs.size() > MAX_NAMED_LOGS ? "', and more are from further logs" : "'")
-                                + "; two letters stand for one record only if one log is a copy of the other, or was renamed",
-                        REPEATED_ELSEWHERE);
+            if (!usable.isEmpty()) {
+                requireDecision(SkipReasons.REPEATED_ELSEWHERE, fromOtherLogs(letter, usable));
+            } else if (sameName.map(place -> !wouldUse(place)).orElse(!others.isEmpty())) {
+                requireDecision(
+                        SkipReasons.REPEATED_UNUSABLE,
+                        sameName.map(Pass::underSameName)
+                                        .orElseGet(() -> fromOtherLogs(letter, List.copyOf(others.keySet())))
+                                + ". This command cannot use the later letter, so it does not deliver the record if you skip this one");
             }
         }
 
-        private boolean refuses(String kindOfRepeat) {
-            return !evenIfRepeated || skippedReasons.contains(kindOfRepeat);
+        private void requireDecision(String kindOfRepeat, String doubt) throws BadLetterException {
+            if (!evenIfRepeated || skippedReasons.contains(kindOfRepeat)) {
+                throw new BadLetterException(
+                        doubt,
+                        "if no later letter delivers its record, add --even-if-repeated. That decides for all such letters, unless --before-time limits them",
+                        kindOfRepeat);
+            }
         }
 
-        private static BadLetterException lookalike(String doubt, String skipReason) {
-            return new BadLetterException(
-                    doubt,
-                    "if no later letter stands for its record, add --even-if-repeated. That decides for all such letters, unless --before-time limits them",
-                    skipReason);
+        /** Returns whether a letter is in the logs that the command goes through, and would not be refused for its origin. */
+        private boolean wouldUse(LastLetters.Place place) {
+            if (place.isInOtherLog()) {
+                return false;
+            }
+            try (LogReader reader =
+                    walnut.read(place.log(), ReadOptions.from(place.offset()).max(1))) {
+                StoredRecord stored = reader.next();
+                if (stored != null) {
+                    requireOrigin(DeadLetter.of(stored), stored);
+                }
+                return stored != null;
+            } catch (BadLetterException
+                    | BadInputException
+                    | WalnutException.PermissionDenied
+                    | WalnutException.OffsetTrimmed e) {
+                return false;
+            }
+        }
+
+        private static String underSameName(LastLetters.Place later) {
+            return "the later letter at " + later.text()
+                    + " has the same offset and content, but may be from another log of that name";
+        }
+
+        private static String fromOtherLogs(DeadLetter letter, List<String> logs) {
+            return "its record is from '" + letter.log()
+                    + "', and a later letter with the same offset and content is from '"
+                    + String.join("', another from '", Iterables.limit(logs, MAX_NAMED_LOGS))
+                    + (logs.size() > MAX_NAMED_LOGS ? "', and more are from further logs" : "'")
+                    + "; two letters stand for one record only if one log is a copy of the other, or was renamed";
         }
 
         private Optional<LastLetters.Place> later(DeadLetter letter, StoredRecord stored, BooleanSupplier recordExists)
@@ -299,7 +331,7 @@ abstract class LetterCommand extends ClientCommand {
                 throw new BadLetterException(
                         "the group may have processed that record since, because it has been moved back, created anew, undeleted or restored, or the cluster upgraded",
                         "if it has not, and will not get it anyway, add --even-if-processed. That decides for all such letters, unless --before-time limits them",
-                        "processed");
+                        SkipReasons.PROCESSED);
             }
         }
 
@@ -324,7 +356,7 @@ abstract class LetterCommand extends ClientCommand {
             return new BadLetterException(
                     "the group may have processed that record " + where,
                     "if it has not, add --even-if-processed. That decides for all such letters, unless --before-time limits them",
-                    "processed");
+                    SkipReasons.PROCESSED);
         }
 
         /** Returns whether a letter takes the place of the earlier ones of its record. */
@@ -394,9 +426,12 @@ abstract class LetterCommand extends ClientCommand {
             }
         }
 
+        final String describe(long offset) {
+            return "the letter at offset " + offset + " of '" + name + "'";
+        }
+
         final void skip(long offset, Exception reason) throws BadInputException {
-            String letter = "the letter at offset " + offset + " of '" + name + "': "
-                    + Printable.of(shortened(String.valueOf(reason.getMessage())));
+            String letter = describe(offset) + ": " + Printable.of(shortened(String.valueOf(reason.getMessage())));
             String advice = reason instanceof BadLetterException bad && bad.remedy != null ? bad.remedy : advice();
             String skipReason = reason instanceof BadLetterException bad ? bad.skipReason : "";
             if (advice != null && !(skipReason.isEmpty() ? skip : skippedReasons.contains(skipReason))) {

@@ -28,6 +28,8 @@ import org.jspecify.annotations.Nullable;
  * therefore name a log if the choice would otherwise be left to a letter.
  */
 final class LetterOrigins {
+    static final String HEADER_PREFIX = "walnut-dead-letter-";
+
     /** The maximum number of topics that the description of a group lists. */
     private static final int MAX_LISTED_TOPICS = 20;
 
@@ -203,8 +205,10 @@ final class LetterOrigins {
         return Optional.of(source);
     }
 
+    /** Returns the headers by which records are compared. A letter has its own in place of any with their prefix. */
     static List<Map.Entry<String, ByteBuffer>> headers(Record record) {
         return record.headers().stream()
+                .filter(header -> !header.name().startsWith(HEADER_PREFIX))
                 .map(header -> Map.entry(header.name(), ByteBuffer.wrap(header.value())))
                 .toList();
     }

@@ -40,18 +40,20 @@ final class RestoredLetters implements AutoCloseable {
                                 + "', which shows whether the letter was used, and may have later ones",
                         "run 'walnut log undelete " + name + " --id " + original.getDeletionId()
                                 + " --as NAME', and use the letters there",
-                        "deleted-original");
+                        SkipReasons.DELETED_ORIGINAL);
             }
             if (has(name, letter)) {
                 throw new BadLetterException(
-                        "its log is a copy, and log '" + name + "' has it too", "use the letters of that log", "copy");
+                        "its log is a copy, and log '" + name + "' has it too",
+                        "use the letters of that log",
+                        SkipReasons.COPY);
             }
         }
         if (!allowed) {
             throw new BadLetterException(
                     "its log was restored from a backup, and it may have been used since, in the original or in another copy",
                     "if it was not, add --restored to use such letters",
-                    "restored");
+                    SkipReasons.RESTORED);
         }
     }
 
@@ -68,7 +70,7 @@ final class RestoredLetters implements AutoCloseable {
         throw new BadLetterException(
                 "its log is a copy of one that you may not read",
                 "get the permissions 'describe' and 'read' on the original, which may have the letter too",
-                "hidden-original");
+                SkipReasons.HIDDEN_ORIGINAL);
     }
 
     @Override

@@ -44,6 +44,7 @@ class ReplayPermissionsTest {
                 - {who: "client:user", logs: "narrow-*", verbs: [read, consume]}
                 - {who: "client:user", logs: retries, verbs: [append]}
                 - {who: "client:user", logs: ledger, verbs: [append]}
+                - {who: "client:user", logs: "journal/1", verbs: [read, append]}
                 tokens:
                 - {who: "admin:root", sha256: "%s"}
                 - {who: "client:user", sha256: "%s"}
@@ -175,11 +176,17 @@ class ReplayPermissionsTest {
         admin.java.append("narrow-detour.dead", event);
 
         String replay = "group replay detour narrow-detour.dead --to ledger";
-        for (String options : List.of("", " --dry-run", " --skip --skip-reason history")) {
+        for (String options : List.of("", " --dry-run", " --skip --skip-reason maybe-in-history")) {
             assertThatThrownBy(() -> user.command(replay + options))
                     .hasMessageContainingAll("histories of 'ledger'", "the right 'read'", "--force");
         }
         assertThat(end("ledger")).isOne();
+
+        admin.java.partitioned("journal").create(2, LogSettings.KEEP_ALL.withIndexKeys(true));
+        admin.java.append("journal/0", Record.of("key".getBytes(UTF_8), event.value()));
+        assertThatThrownBy(() -> user.command("group replay detour narrow-detour.dead --to journal/1"))
+                .hasMessageContainingAll("histories of 'journal'", "the right 'read'");
+        assertThat(end("journal/1")).isZero();
 
         user.command(replay + " --force");
         assertThat(end("ledger")).isEqualTo(2);

@@ -33,7 +33,7 @@ class LettersBeforeUpgradeTest {
             walnut.createLog("jobs");
             walnut.createLog("dead");
             walnut.append("jobs", Record.of(new byte[1]));
-            failUntil(walnut, 1);
+            failUntil(walnut, "jobs", 1);
             assertThat(run(golden, false, "group redeliver g dead --dry-run")).contains("not finalized");
             assertOnlyAScriptReplays(golden);
             run(golden, false, "upgrade finalize");
@@ -46,7 +46,7 @@ class LettersBeforeUpgradeTest {
     }
 
     @Test
-    void aNewCursorDoesNotMakeAnOldNameReliable(@TempDir Path directory) throws Exception {
+    void twoLettersOfOneRecordNeedADecisionWhateverBecomesOfTheGroup(@TempDir Path directory) throws Exception {
         var golden = new GoldenNode(directory);
         try (Node _ = golden.start(Map.of());
                 Walnut walnut = golden.client().build()) {
@@ -54,21 +54,46 @@ class LettersBeforeUpgradeTest {
             walnut.createLog("dead");
             walnut.createLog("retries");
             walnut.append("jobs", Record.of(new byte[1]));
-            failUntil(walnut, 1);
+            failUntil(walnut, "jobs", 1);
             walnut.commitCursor("jobs", "g", 0);
-            failUntil(walnut, 2);
+            failUntil(walnut, "jobs", 2);
+            String replay = "group replay g dead --to retries --even-if-processed";
+            assertThat(run(golden, false, replay)).contains("may be from another log of that name");
             run(golden, false, "upgrade finalize");
             walnut.groups().delete("g");
+            assertThat(run(golden, false, replay)).contains("may be from another log of that name");
             walnut.commitCursor("jobs", "g", 1);
-
-            assertThat(run(golden, false, "group replay g dead --to retries --even-if-processed"))
-                    .contains("may be from another log of that name");
+            assertThat(run(golden, false, replay)).contains("may be from another log of that name");
             assertThat(walnut.describe("retries").endOffset()).isZero();
+
+            run(golden, false, replay + " --skip-reason repeated");
+            assertThat(walnut.describe("retries").endOffset()).isOne();
         }
     }
 
-    private static void failUntil(Walnut walnut, int letters) throws Exception {
-        try (Worker _ = walnut.worker("g", "jobs")
+    @Test
+    void equalLettersOfTwoLogsNeedADecisionOnlyIfOneMayHaveBeenRenamed(@TempDir Path directory) throws Exception {
+        var golden = new GoldenNode(directory);
+        try (Node _ = golden.start(Map.of());
+                Walnut walnut = golden.client().build()) {
+            walnut.createLog("jobs");
+            walnut.createLog("dead");
+            walnut.createLog("retries");
+            walnut.append("jobs", Record.of(new byte[1]));
+            failUntil(walnut, "jobs", 1);
+            walnut.createLog("mails");
+            walnut.append("mails", Record.of(new byte[1]));
+            failUntil(walnut, "mails", 2);
+            String replay = "group replay g dead --to retries --dry-run";
+            assertThat(run(golden, false, replay)).contains("retries=2");
+
+            walnut.delete("jobs");
+            assertThat(run(golden, false, replay)).contains("cannot replay", "--skip-reason repeated-elsewhere");
+        }
+    }
+
+    private static void failUntil(Walnut walnut, String log, int letters) throws Exception {
+        try (Worker _ = walnut.worker("g", log)
                 .onFailure((_, _) -> {})
                 .deadLetters("dead", 1)
                 .startForEach((_, _) -> {

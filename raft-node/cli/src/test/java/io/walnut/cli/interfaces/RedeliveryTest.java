@@ -52,6 +52,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class RedeliveryTest {
     private static final Duration LEASE = Duration.ofSeconds(3);
+    private static final byte[] KEY = "key".getBytes(UTF_8);
 
     private AllPorts ports;
     private Walnut walnut;
@@ -73,7 +74,7 @@ class RedeliveryTest {
     }
 
     private static Record record(String value) {
-        return Record.of("key".getBytes(UTF_8), value.getBytes(UTF_8));
+        return Record.of(KEY, value.getBytes(UTF_8));
     }
 
     private static String text(StoredRecord record) {
@@ -732,6 +733,111 @@ class RedeliveryTest {
         assertThat(values("ledger")).containsExactly("opened", "held", "sold", "held");
     }
 
+    @Test
+    void anEventThatAnEarlierReplayHasStoredNeedsADecision() throws Exception {
+        create("inbox", LogSettings.KEEP_ALL, "paid");
+        failAll("inbox");
+        awaitLaterTime();
+        walnut.createLog("inbox.store", LogSettings.KEEP_ALL.withIndexKeys(true));
+        String replay = "group replay inbox inbox.dead --to inbox.store";
+        ports.cli("", replay);
+
+        ports.cli("", "group seek replay/inbox 0");
+        assertThat(ports.run("", replay + " --skip-reason history").err())
+                .contains("cannot replay", "already has an identical record", "--skip-reason maybe-in-history");
+        ports.cli("", replay + " --skip-reason maybe-in-history");
+        assertThat(values("inbox.store")).containsExactly("paid");
+    }
+
+    @Test
+    void identicalEventsOfOneRunNeedADecisionToo() throws Exception {
+        create("echo", LogSettings.KEEP_ALL, "paid", "sent", "paid");
+        failAll("echo");
+        walnut.createLog("echo.store", LogSettings.KEEP_ALL.withIndexKeys(true));
+        String replay = "group replay echo echo.dead --to echo.store";
+        for (String options : List.of(" --dry-run", "", "")) {
+            assertThat(ports.run("", replay + options).err()).contains("cannot replay the letter at offset 2");
+        }
+        assertThat(values("echo.store")).containsExactly("paid", "sent");
+        ports.cli("", replay + " --force");
+        assertThat(values("echo.store")).containsExactly("paid", "sent", "paid");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"indexed", "compacted"})
+    void thePartitionOfTheKeyDecidesWhetherThereIsAHistory(String first) throws Exception {
+        String topic = "mixed-" + first;
+        walnut.partitioned(topic).create(2, LogSettings.KEEP_ALL.withIndexKeys(true));
+        assertThat(walnut.partitioned(topic).partition(KEY).name()).isEqualTo(topic + "/1");
+        walnut.append(topic, record("held"));
+        ports.cli(
+                "",
+                "log alter " + topic + "/0 " + (first.equals("indexed") ? "--index-keys=false" : "--compact-by-key"));
+        create(topic + ".retries", LogSettings.KEEP_ALL, "held");
+        failAll(topic + ".retries");
+
+        String replay = "group replay " + topic + ".retries " + topic + ".retries.dead --to " + topic;
+        assertThat(ports.run("", replay).err()).contains("--force");
+        assertThat(values(topic + "/1")).containsExactly("held");
+    }
+
+    @Test
+    void theHeadersThatALetterReplacesDoNotHideAnEvent() throws Exception {
+        Record event = record("held").withHeaders(Header.of("walnut-dead-letter-note", new byte[1]));
+        walnut.createLog("marked", LogSettings.KEEP_ALL.withIndexKeys(true));
+        walnut.append("marked", record("opened"), event);
+        walnut.createLog("marked.retries");
+        walnut.append("marked.retries", event);
+        failAll("marked.retries");
+        assertThat(ports.run("", "group replay marked.retries marked.retries.dead --to marked")
+                        .err())
+                .contains("already has an identical record");
+    }
+
+    @Test
+    void aHistoryCannotBeComparedWhileOneOfItsPartitionsIsDeleted() throws Exception {
+        walnut.partitioned("shrunk").create(2, LogSettings.KEEP_ALL.withIndexKeys(true));
+        walnut.append("shrunk/1", record("held"));
+        create("shrunk.retries", LogSettings.KEEP_ALL, "held");
+        failAll("shrunk.retries");
+        ports.cli("", "log rm shrunk/1 --force");
+
+        String replay = "group replay shrunk.retries shrunk.retries.dead --to shrunk";
+        assertThat(ports.run("", replay).err()).contains("cannot tell", "'shrunk/1' is deleted");
+        ports.cli("", "log undelete shrunk/1");
+        assertThat(ports.run("", replay).err()).contains("already has an identical record");
+        assertThat(values("shrunk/0")).isEmpty();
+    }
+
+    @Test
+    void aCompactedLogHasNoHistoryToProtect() throws Exception {
+        create("latest", LogSettings.KEEP_ALL.withIndexKeys(true).withCompactByKey(true), "poison");
+        failAll("latest");
+        assertThat(ports.run("", "group replay latest latest.dead").err()).contains("compacted by key", "--force");
+        ports.cli("", "group replay latest latest.dead --force");
+        assertThat(walnut.describe("latest").endOffset()).isEqualTo(2);
+    }
+
+    @Test
+    void numberedLogsShareAHistoryOnlyThroughTheirCommonName() throws Exception {
+        LogSettings indexed = LogSettings.KEEP_ALL.withIndexKeys(true);
+        create("tenant/1", indexed, "poison");
+        walnut.createLog("tenant/2", indexed);
+        failAll("tenant/1");
+        String replay = "group replay tenant/1 tenant/1.dead --dry-run --to tenant";
+        assertThat(ports.cli("", replay + "/2")).contains("tenant/2=1");
+
+        walnut.createLog("tenant/0", indexed);
+        assertThat(ports.run("", replay + "/2").err()).contains("already has an identical record");
+        walnut.trim("tenant/1", 1);
+        assertThat(ports.run("", replay + "/2").err()).contains("cannot replay", "--force");
+        assertThat(ports.cli("", replay + "/2 --force")).contains("tenant/2=1");
+        assertThat(ports.run("", replay + " --force").err()).contains("keeps the history of its keys");
+
+        ports.cli("", "log declare tenant");
+        assertThat(ports.run("", replay + "/2 --force").err()).contains("keeps the history of its keys");
+    }
+
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void aLatePurgeDoesNotMixALogUpWithItsSuccessor(boolean successorIsMovedBack) throws Exception {
@@ -769,6 +875,34 @@ class RedeliveryTest {
         }
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"redeliver", "replay"})
+    void aLetterIsNotSkippedForALaterOneThatCannotBeUsed(String verb, @TempDir Path backups) throws Exception {
+        String name = "orphan-" + verb;
+        JobQueue queue = queueWithTimer(name, "poison");
+        ports.cli("", "backup create " + backups);
+        rejectOne(queue, name + ".dead");
+        ports.cli("", "backup restore-log " + backups + " " + name + " --as " + name + ".copy");
+        JobQueue copy = walnut.queue(name + ".copy", name);
+        copy.create(QueueSettings.DEFAULTS.withDeadLetterLog(name + ".dead"));
+        copy.reject(List.of(copy.take(1, Duration.ofSeconds(10)).getFirst().receipt()), "a bug");
+        await(() -> walnut.describe(name + ".dead").endOffset() == 2);
+        String command = "group " + verb + " " + name + " " + name + ".dead --even-if-processed";
+        assertThat(ports.run("", command).err()).contains("--skip-reason repeated-elsewhere");
+
+        purge(name + ".copy");
+        command += " --skip-reason repeated-elsewhere --skip";
+        assertThat(ports.run("", command).err()).contains("cannot " + verb, "--skip-reason repeated-unusable");
+        assertThat(ports.cli("", command + " --even-if-repeated")).contains(name + "=1");
+    }
+
+    @Test
+    void aMisspelledReasonIsRefused() {
+        assertThat(ports.run("", "group redeliver any any.dead --skip-reason repeat")
+                        .err())
+                .contains("'repeat' is not a reason", "repeated-elsewhere");
+    }
+
     @Test
     void aHistoryThatIsTooLongToCompareNeedsADecision() throws Exception {
         create("epic", LogSettings.KEEP_ALL.withIndexKeys(true), "opened", "held");
@@ -778,8 +912,14 @@ class RedeliveryTest {
         create("epic-retries", LogSettings.KEEP_ALL, "held");
         failAll("epic-retries");
 
-        String replay = "group replay epic-retries epic-retries.dead --to epic --skip-reason history";
-        assertThat(ports.run("", replay).err()).contains("more than 100000 records", "--force");
+        String replay = "group replay epic-retries epic-retries.dead --to epic --skip-reason maybe-in-history";
+        assertThat(ports.run("", replay).err())
+                .contains(
+                        "offset 0 of 'epic-retries.dead'",
+                        "'key'",
+                        "more than 100000 records",
+                        "--force",
+                        "includes --skip");
         assertThat(walnut.describe("epic").endOffset()).isEqualTo(100_002);
         ports.cli("", replay + " --force");
         assertThat(walnut.describe("epic").endOffset()).isEqualTo(100_003);

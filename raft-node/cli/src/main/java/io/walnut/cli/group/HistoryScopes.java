@@ -1,0 +1,98 @@
+package io.walnut.cli.group;
+
+import io.walnut.client.DeletedLog;
+import io.walnut.client.LogSettings;
+import io.walnut.client.PartitionedLog;
+import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
+import io.walnut.wal.logs.LogName;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/** Tells which logs keep the histories of their keys, and which of them share those. It asks the cluster once for each name. */
+final class HistoryScopes {
+    private final Walnut walnut;
+    private final Map<String, LogSettings> settings = new HashMap<>();
+    private final Map<String, Scope> byCommonName = new HashMap<>();
+
+    enum Kind {
+        /** A log that has its histories to itself. */
+        SINGLE,
+        /** Separate logs, whose histories can also be read together through their common name. */
+        NUMBERED,
+        TOPIC,
+        /** A name that may be that of a topic, but that the operator may not describe. */
+        HIDDEN
+    }
+
+    /**
+     * The logs that a history covers.
+     *
+     * @param name the name through which it is read
+     * @param deletedPartition one that can still be undeleted
+     */
+    record Scope(String name, Kind kind, List<String> logs, Optional<String> deletedPartition) {
+        boolean mayBeTopic() {
+            return kind == Kind.TOPIC || kind == Kind.HIDDEN;
+        }
+    }
+
+    HistoryScopes(Walnut walnut) {
+        this.walnut = walnut;
+    }
+
+    boolean keepsHistory(String log) {
+        return settings(log).indexKeys() && !isCompacted(log);
+    }
+
+    boolean isCompacted(String log) {
+        return settings(log).compactByKey();
+    }
+
+    private LogSettings settings(String log) {
+        return settings.computeIfAbsent(log, name -> walnut.details(name).settings());
+    }
+
+    Scope of(String log) {
+        int number = LogName.partitionNumber(log);
+        if (number < 0) {
+            return single(log);
+        }
+        Scope common = byCommonName.computeIfAbsent(LogName.parent(log), this::describe);
+        return switch (common.kind) {
+            case HIDDEN -> new Scope(common.name, Kind.HIDDEN, List.of(log), Optional.empty());
+            case SINGLE -> single(log);
+            case NUMBERED, TOPIC -> number < common.logs.size() ? common : single(log);
+        };
+    }
+
+    private Scope describe(String name) {
+        try {
+            PartitionedLog topic = walnut.partitioned(name);
+            List<String> logs = topic.logs();
+            if (logs.contains(name)) {
+                return single(name);
+            }
+            Optional<String> deleted = walnut.listDeleted(name + "/").stream()
+                    .map(DeletedLog::name)
+                    .filter(log -> !log.equals(name) && commonName(log).equals(name))
+                    .findFirst();
+            return new Scope(name, topic.describe().declared() ? Kind.TOPIC : Kind.NUMBERED, logs, deleted);
+        } catch (WalnutException.LogNotFound e) {
+            return single(name);
+        } catch (WalnutException.PermissionDenied e) {
+            return new Scope(name, Kind.HIDDEN, List.of(), Optional.empty());
+        }
+    }
+
+    private static Scope single(String log) {
+        return new Scope(log, Kind.SINGLE, List.of(log), Optional.empty());
+    }
+
+    /** Returns the name of a log without its number, if it has one. */
+    static String commonName(String log) {
+        return LogName.partitionNumber(log) < 0 ? log : LogName.parent(log);
+    }
+}
