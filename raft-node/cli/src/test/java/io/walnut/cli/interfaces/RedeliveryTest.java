@@ -863,9 +863,10 @@ class RedeliveryTest {
 
         String replay = "group replay " + name + " " + name + ".dead --to " + name + ".retries";
         if (successorIsMovedBack) {
-            ports.cli("", "group seek " + name + " 0");
             walnut.delete(name);
-            walnut.purge(walnut.listDeleted(name).getFirst());
+            ports.cli("", "log undelete " + name + " --as " + name + ".new");
+            ports.cli("", "group seek " + name + " 0");
+            purge(name + ".new");
             assertThat(ports.run("", replay).err())
                     .contains("cannot replay the letter at offset 1", "may have processed");
             assertThat(values(name + ".retries")).containsExactly("poison");
