@@ -82,13 +82,18 @@ public final class FlinkCopy {
 
         private final String file;
         private boolean hasNewRecords;
+        private long lastCheckpoint;
 
         Freezer(String file) {
             this.file = file;
         }
 
         @Override
-        public void processElement(StreamRecord<Entry> element) {
+        public void processElement(StreamRecord<Entry> element) throws InterruptedException {
+            // A task may take one more record before it runs the action that freezes it.
+            if (FREEZES.getOrDefault(lastCheckpoint, false)) {
+                freeze(lastCheckpoint);
+            }
             hasNewRecords = true;
             output.collect(element);
         }
@@ -100,6 +105,7 @@ public final class FlinkCopy {
                 getContainingTask().getMailboxExecutorFactory().createExecutor(0).execute(() -> freeze(checkpoint), "freeze");
             }
             hasNewRecords = false;
+            lastCheckpoint = checkpoint;
         }
 
         private static void freeze(long checkpoint) throws InterruptedException {
