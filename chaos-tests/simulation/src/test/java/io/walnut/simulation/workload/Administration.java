@@ -553,19 +553,33 @@ public final class Administration implements Activity {
                 if (!log.exists()) { // it went with its topic
                     continue;
                 }
-                Reasons reasons = removal(log.name, log.end).may(Code.LOG_NOT_FOUND, () -> !log.exists());
-                admin.call(reasons, (node, call) -> {
+                // partitions.md: the command can fail while the leader reads the records; "repeat it to continue".
+                for (long left = log.end - log.start; log.exists(); left--) {
                     try {
-                        node.service().deletes().delete(call, log.name, log.id, true);
+                        deleteForcibly(log);
+                        break;
                     } catch (ServiceException e) {
-                        if (e.code() != Code.REFUSED || !new TopicTables(scene.model).hasUnreadDelete(log)) {
+                        if (e.code() != Code.UNAVAILABLE || left == 0) {
                             throw e;
                         }
-                        node.service().deletes().deletePartitions(call, Scene.nameOf(log.name), Command.ANY_LOG);
                     }
-                    return null;
-                });
+                }
             }
+        });
+    }
+
+    private void deleteForcibly(ModelLog log) throws ServiceException, InterruptedException {
+        Reasons reasons = removal(log.name, log.end).may(Code.LOG_NOT_FOUND, () -> !log.exists());
+        admin.call(reasons, (node, call) -> {
+            try {
+                node.service().deletes().delete(call, log.name, log.id, true);
+            } catch (ServiceException e) {
+                if (e.code() != Code.REFUSED || !new TopicTables(scene.model).hasUnreadDelete(log)) {
+                    throw e;
+                }
+                node.service().deletes().deletePartitions(call, Scene.nameOf(log.name), Command.ANY_LOG);
+            }
+            return null;
         });
     }
 }
