@@ -103,6 +103,7 @@ final class LogMessages {
                 .setBytes(log.details().bytes())
                 .setWriterEpoch(log.details().writerEpoch())
                 .setCompactedRecords(log.compactedRecords())
+                .setInTopic(log.inTopic())
                 .setRestoredEndOffset(log.restored().endOffset())
                 .setArchivedEndOffset(log.archived().endOffset())
                 .setArchivedBytes(log.archived().bytes());

@@ -15,6 +15,7 @@ import java.util.Map;
  * @param compactedRecords the number of records between the start and the end that compactions have removed
  * @param cursors sorted by name
  * @param stableOffset the offset at which readers stop
+ * @param inTopic whether it is a partition of a topic, and does not merely have a number
  */
 public record LogDescription(
         LogDetails details,
@@ -24,7 +25,8 @@ public record LogDescription(
         long stableOffset,
         Extents archived,
         WebHook webHook,
-        RestoredRecords restored) {
+        RestoredRecords restored,
+        boolean inTopic) {
     public Map<Setting, Long> settings() {
         return SettingValues.of(details.settings(), policy);
     }

@@ -17,6 +17,7 @@ import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.wal.logs.LogDetails;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.command.Command;
 import java.io.UncheckedIOException;
@@ -307,7 +308,17 @@ public final class LogOperations {
                 replica.stableOffset(log),
                 replica.archived(log.id()),
                 WebHook.in(replica.logs().attributes(log.id())),
-                replica.logs().restored(log.id()).showing(visible));
+                replica.logs().restored(log.id()).showing(visible),
+                isInTopic(name));
+    }
+
+    private boolean isInTopic(String log) {
+        int number = LogName.partitionNumber(log);
+        return number >= 0
+                && replica.topics()
+                        .find(LogName.parent(log))
+                        .filter(topic -> topic.state().declared() && number < topic.partitions())
+                        .isPresent();
     }
 
     @ServiceInternal
