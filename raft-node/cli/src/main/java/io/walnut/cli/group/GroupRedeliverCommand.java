@@ -75,7 +75,7 @@ final class GroupRedeliverCommand extends LetterCommand {
         }
 
         @Override
-        void requireOrigin(DeadLetter letter, StoredRecord stored) throws BadInputException, BadLetterException {
+        void requireUsableOrigin(DeadLetter letter, StoredRecord stored) throws BadInputException, BadLetterException {
             origins.requireNamed(letter);
             LogDetails origin = origins.log(letter);
             if (origin.settings().compactByKey() && !origins.isQueue(origin)) {
@@ -94,7 +94,7 @@ final class GroupRedeliverCommand extends LetterCommand {
 
         @Override
         void add(DeadLetter letter, StoredRecord stored) throws IOException, BadLetterException {
-            requireOrigin(letter, stored);
+            requireUsableOrigin(letter, stored);
             LogDetails origin = origins.log(letter);
             if (moves.mayHaveProcessed(letter, stored)) {
                 if (moves.isNameReliable(letter, stored) && isSuperseded(letter, stored, () -> true)) {

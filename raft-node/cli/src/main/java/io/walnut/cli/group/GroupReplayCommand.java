@@ -3,6 +3,7 @@ package io.walnut.cli.group;
 import io.walnut.cli.group.LetterOrigins.BadLetterException;
 import io.walnut.cli.output.BadInputException;
 import io.walnut.cli.output.Terminal;
+import io.walnut.client.AppendCondition;
 import io.walnut.client.Appended;
 import io.walnut.client.DeadLetter;
 import io.walnut.client.LogAppend;
@@ -40,6 +41,7 @@ final class GroupReplayCommand extends LetterCommand {
             "That decides for all such letters, unless --before-time limits them, and includes --skip; with --dry-run, it lists the letters that it would skip";
 
     private static final int STEP_BYTES = 256 << 10;
+    private static final int MAX_COMPARISONS = 10;
 
     @Option(names = "--to", paramLabel = "LOG", description = "Append the records to this log or topic instead.")
     @Nullable
@@ -174,7 +176,6 @@ final class GroupReplayCommand extends LetterCommand {
             if (pending.size() == STEP_RECORDS || pendingBytes + original.sizeBytes() > STEP_BYTES) {
                 flush(stored.offset());
             }
-            histories.add(original.record);
             pending.add(original);
             pendingBytes += original.sizeBytes();
         }
@@ -276,7 +277,8 @@ final class GroupReplayCommand extends LetterCommand {
 
         private void requireNoRepeatInHistory(DeadLetter letter, StoredRecord stored, Original original)
                 throws BadInputException, BadLetterException {
-            Optional<String> destination = destination(letter, original.record).filter(scopes::keepsHistory);
+            Optional<String> destination =
+                    destination(original.target, original.record).filter(scopes::keepsHistory);
             if (destination.isEmpty()) {
                 return;
             }
@@ -293,8 +295,8 @@ final class GroupReplayCommand extends LetterCommand {
         }
 
         /** Returns the log that gets a record, unless that has no key. The partitions of a topic can differ in their settings. */
-        private Optional<String> destination(DeadLetter letter, Record record) {
-            List<String> logs = target == null ? List.of(letter.log()) : target.logs();
+        private Optional<String> destination(String origin, Record record) {
+            List<String> logs = target == null ? List.of(origin) : target.logs();
             return record.key().map(key -> logs.get(PartitionedLog.partitionOf(key, logs.size())));
         }
 
@@ -302,12 +304,8 @@ final class GroupReplayCommand extends LetterCommand {
         private boolean isHistoryOf(
                 DeadLetter letter, StoredRecord stored, Record record, String destination, List<String> targets) {
             HistoryScopes.Scope scope = scopes.of(destination);
-            String common = HistoryScopes.commonName(destination);
-            boolean areSeparate = !scope.mayBeTopic()
-                    && !destination.equals(common)
-                    && !letter.log().equals(common)
-                    && !targets.contains(letter.log());
-            return (common.equals(HistoryScopes.commonName(letter.log())) && !areSeparate)
+            return targets.contains(letter.log())
+                    || (scope.mayBeTopic() && scope.name().equals(HistoryScopes.commonName(letter.log())))
                     || (scope.mayBeTopic() ? scope.logs() : targets)
                             .stream().anyMatch(log -> related.mayHaveHeld(log, letter, stored, record));
         }
@@ -315,12 +313,6 @@ final class GroupReplayCommand extends LetterCommand {
         private void requireNoSuspectedRepeat(
                 DeadLetter letter, StoredRecord stored, Record record, HistoryScopes.Scope scope)
                 throws BadInputException, BadLetterException {
-            if (histories.hasIdentical(scope, record, describe(stored.offset()))) {
-                throw mayBeInHistory(
-                        "the history of its key in '" + scope.name()
-                                + "' already has an identical record, or gets one from an earlier letter",
-                        "it is another event");
-            }
             if (scope.kind() == HistoryScopes.Kind.NUMBERED
                     && scope.logs().stream()
                             .anyMatch(log ->
@@ -328,6 +320,14 @@ final class GroupReplayCommand extends LetterCommand {
                 throw mayBeInHistory(
                         "the numbered logs of '" + scope.name() + "' may have had that record",
                         "nobody reads their histories through that name");
+            }
+            if (histories
+                    .versionWithout(scope, record, describe(stored.offset()))
+                    .isEmpty()) {
+                throw mayBeInHistory(
+                        "the history of its key in '" + scope.name()
+                                + "' already has an identical record, which an earlier replay may have copied",
+                        "it is another event");
             }
             if (scope.logs().stream().anyMatch(log -> related.isUnclearIfHeld(log, letter, stored, record))) {
                 throw mayBeInHistory(
@@ -345,10 +345,16 @@ final class GroupReplayCommand extends LetterCommand {
         }
 
         @Override
-        void requireOrigin(DeadLetter letter, StoredRecord stored) throws BadInputException, BadLetterException {
+        void requireUsableOrigin(DeadLetter letter, StoredRecord stored) throws BadInputException, BadLetterException {
             origins.requireNamed(letter);
             if (target == null || !letter.complete()) {
-                var _ = source(letter, stored);
+                Record record =
+                        source(letter, stored).map(StoredRecord::record).orElseGet(() -> DeadLetter.original(stored));
+                if (target == null) {
+                    var original = new Original(stored.offset(), letter.log(), record, name, stored.offset());
+                    requireNoRepeatInHistory(letter, stored, original);
+                    requireNoCopiedLetter(original);
+                }
             }
         }
 
@@ -370,7 +376,7 @@ final class GroupReplayCommand extends LetterCommand {
                 unchecked++;
                 return inLetter;
             }
-            boolean compacted = destination(letter, source.record())
+            boolean compacted = destination(letter.log(), source.record())
                     .filter(scopes::isCompacted)
                     .isPresent();
             Record record = compacted ? source.record() : source.record().withoutTimeToLive();
@@ -424,6 +430,7 @@ final class GroupReplayCommand extends LetterCommand {
                                             move(next))) {
                         throw e;
                     }
+                    histories.appended(original.record);
                     advance(next, 1, sizes(appends));
                 }
             } catch (WalnutException.RecordTooLarge | WalnutException.OffsetTrimmed e) {
@@ -431,12 +438,49 @@ final class GroupReplayCommand extends LetterCommand {
             }
         }
 
-        private void append(List<Original> records, long next) {
+        /** Another writer, such as the replay of another group, must not add to a history between its comparison and the append. */
+        private void append(List<Original> records, long next) throws BadInputException {
             List<LogAppend> appends = split(records);
-            if (!dryRun) {
-                List<Appended> _ = walnut.appendAll(appends, move(next));
+            List<Record> contents = records.stream().map(Original::record).toList();
+            for (int attempt = 1; !dryRun; attempt++) {
+                String[] versions = comparedVersions(records);
+                try {
+                    List<Appended> _ = walnut.appendAll(
+                            to == null || versions.length == 0
+                                    ? appends
+                                    : List.of(new LogAppend(to, AppendCondition.keyUnchanged(versions), contents)),
+                            move(next));
+                    contents.forEach(histories::appended);
+                    break;
+                } catch (WalnutException.KeyMismatch e) {
+                    if (attempt == MAX_COMPARISONS) {
+                        throw new BadInputException(
+                                "the histories in '" + to
+                                        + "' change faster than they can be compared; run the command again while their writers pause");
+                    }
+                    contents.forEach(histories::mayHaveChanged);
+                }
             }
             advance(next, records.size(), sizes(appends));
+        }
+
+        private String[] comparedVersions(List<Original> records) throws BadInputException {
+            Map<ByteBuffer, String> versions = new HashMap<>();
+            for (Original each : force ? List.<Original>of() : records) {
+                Optional<String> log = destination(each.target, each.record).filter(scopes::keepsHistory);
+                if (log.isPresent()) {
+                    String letter = describe(each.letterOffset);
+                    String version = histories
+                            .versionWithout(scopes.of(log.get()), each.record, letter)
+                            .orElseThrow(() -> new BadInputException("a record like that of " + letter
+                                    + " has just been appended to '" + to
+                                    + "', perhaps by the replay of another group; run the command again"));
+                    versions.putIfAbsent(ByteBuffer.wrap(each.record.key().orElseThrow()), version);
+                }
+            }
+            return versions.values().stream()
+                    .filter(version -> !version.isEmpty())
+                    .toArray(String[]::new);
         }
 
         private List<LogAppend> split(List<Original> records) {

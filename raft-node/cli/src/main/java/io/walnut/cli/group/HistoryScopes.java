@@ -1,5 +1,6 @@
 package io.walnut.cli.group;
 
+import io.walnut.cli.log.RawDetails;
 import io.walnut.client.DeletedLog;
 import io.walnut.client.LogSettings;
 import io.walnut.client.PartitionedLog;
@@ -15,6 +16,7 @@ import java.util.Optional;
 final class HistoryScopes {
     private final Walnut walnut;
     private final Map<String, LogSettings> settings = new HashMap<>();
+    private final Map<String, Boolean> separate = new HashMap<>();
     private final Map<String, Scope> byCommonName = new HashMap<>();
 
     enum Kind {
@@ -23,7 +25,7 @@ final class HistoryScopes {
         /** Separate logs, whose histories can also be read together through their common name. */
         NUMBERED,
         TOPIC,
-        /** A name that may be that of a topic, but that the operator may not describe. */
+        /** A topic that the operator may not describe. A node of 0.5.0 does not say whether such a name is that of a topic. */
         HIDDEN
     }
 
@@ -62,10 +64,20 @@ final class HistoryScopes {
         }
         Scope common = byCommonName.computeIfAbsent(LogName.parent(log), this::describe);
         return switch (common.kind) {
-            case HIDDEN -> new Scope(common.name, Kind.HIDDEN, List.of(log), Optional.empty());
+            case HIDDEN ->
+                isKnownToBeSeparate(log)
+                        ? single(log)
+                        : new Scope(common.name, Kind.HIDDEN, List.of(log), Optional.empty());
             case SINGLE -> single(log);
             case NUMBERED, TOPIC -> number < common.logs.size() ? common : single(log);
         };
+    }
+
+    private boolean isKnownToBeSeparate(String log) {
+        return separate.computeIfAbsent(log, name -> {
+            var details = RawDetails.of(walnut, name);
+            return details.hasInTopic() && !details.getInTopic();
+        });
     }
 
     private Scope describe(String name) {
@@ -75,11 +87,12 @@ final class HistoryScopes {
             if (logs.contains(name)) {
                 return single(name);
             }
+            boolean isTopic = topic.describe().declared();
             Optional<String> deleted = walnut.listDeleted(name + "/").stream()
                     .map(DeletedLog::name)
-                    .filter(log -> !log.equals(name) && commonName(log).equals(name))
+                    .filter(log -> isTopic ? commonName(log).equals(name) : log.equals(name + "/" + logs.size()))
                     .findFirst();
-            return new Scope(name, topic.describe().declared() ? Kind.TOPIC : Kind.NUMBERED, logs, deleted);
+            return new Scope(name, isTopic ? Kind.TOPIC : Kind.NUMBERED, logs, deleted);
         } catch (WalnutException.LogNotFound e) {
             return single(name);
         } catch (WalnutException.PermissionDenied e) {

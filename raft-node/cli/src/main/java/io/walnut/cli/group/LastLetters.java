@@ -22,7 +22,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BiPredicate;
-import java.util.function.BinaryOperator;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -42,16 +41,25 @@ final class LastLetters {
     /** For each offset and content: the last letter that names each log. */
     private final Map<HashCode, Map<String, Place>> last = new HashMap<>();
 
-    /** For the records that have an incomplete letter, whose content cannot be compared: the last letter from that one on. */
-    private final Map<Map.Entry<String, Long>, Place> lastByOffset = new HashMap<>();
+    /** For each offset that an incomplete letter names, whose content cannot be compared: the last letter that names each log. */
+    private final Map<Long, Map<String, Place>> lastByOffset = new HashMap<>();
 
     private final BiPredicate<DeadLetter, StoredRecord> counts;
     private int records;
 
-    /** Where a letter is. */
-    record Place(long timeMs, String log, long offset) {
-        Place(String log, StoredRecord letter) {
-            this(letter.timestamp().toEpochMilli(), log, letter.offset());
+    /**
+     * Where a letter is.
+     *
+     * @param complete false if it is incomplete, or has taken the place of an incomplete one
+     */
+    record Place(long timeMs, String log, long offset, boolean complete) {
+        Place(String log, DeadLetter letter, StoredRecord stored) {
+            this(stored.timestamp().toEpochMilli(), log, stored.offset(), letter.complete());
+        }
+
+        static Place lastOf(Place one, Place other) {
+            Place last = one.isAfter(other) ? one : other;
+            return new Place(last.timeMs, last.log, last.offset, one.complete && other.complete);
         }
 
         boolean isAfter(Place other) {
@@ -70,6 +78,15 @@ final class LastLetters {
 
     LastLetters(Walnut walnut, String group, List<LogDetails> logs, BiPredicate<DeadLetter, StoredRecord> counts) {
         this.counts = counts;
+        // The logs are read one after the other, so a letter may have been passed before an earlier, incomplete one was
+        // known.
+        if (readAll(walnut, group, logs) > 1 && !lastByOffset.isEmpty()) {
+            var _ = readAll(walnut, group, logs);
+        }
+    }
+
+    /** Returns the number of logs. */
+    private int readAll(Walnut walnut, String group, List<LogDetails> logs) {
         Set<String> named = new HashSet<>();
         for (LogDetails log : logs) {
             named.add(log.log().name());
@@ -86,6 +103,7 @@ final class LastLetters {
                 // Then the operator is asked about the earlier letter.
             }
         }
+        return named.size();
     }
 
     private static List<String> letterLogsOf(Walnut walnut, String group) {
@@ -114,11 +132,11 @@ final class LastLetters {
             return; // the command reports it when it gets there
         }
         if (letter.group().equals(group) && counts.test(letter, stored)) {
-            last.compute(
-                    content(letter, stored),
-                    (_, known) -> with(known, letter.log().intern(), new Place(log, stored)));
-            if (!letter.complete() || lastByOffset.containsKey(origin(letter))) {
-                lastByOffset.merge(origin(letter), new Place(log, stored), BinaryOperator.maxBy(BY_TIME));
+            var place = new Place(log, letter, stored);
+            String origin = letter.log().intern();
+            last.compute(content(letter, stored), (_, known) -> with(known, origin, place));
+            if (!letter.complete() || lastByOffset.containsKey(letter.offset())) {
+                lastByOffset.compute(letter.offset(), (_, known) -> with(known, origin, place));
             }
         }
     }
@@ -131,13 +149,13 @@ final class LastLetters {
         }
         Map<String, Place> all = known.size() == 1 ? new HashMap<>(known) : known;
         records += all.containsKey(origin) ? 0 : 1;
-        all.merge(origin, place, BinaryOperator.maxBy(BY_TIME));
+        all.merge(origin, place, Place::lastOf);
         return all;
     }
 
     /** Returns false if there are too many letters. Then a later letter may exist although none is found. */
     boolean isComplete() {
-        return records + lastByOffset.size() <= MAX_RECORDS;
+        return records <= MAX_RECORDS;
     }
 
     /**
@@ -146,18 +164,20 @@ final class LastLetters {
      * @param recordExists whether the record is still in its log. Otherwise an incomplete letter cannot replace a complete one
      */
     Optional<Place> later(DeadLetter letter, String log, StoredRecord stored, BooleanSupplier recordExists) {
-        var own = new Place(log, stored);
+        var own = new Place(log, letter, stored);
         return Optional.ofNullable(equalLetters(letter, stored).get(letter.log()))
                 .filter(place -> place.isAfter(own))
-                .or(() -> Optional.ofNullable(lastByOffset.get(origin(letter)))
-                        .filter(place -> place.isAfter(own))
+                .or(() -> Optional.ofNullable(atOffset(letter).get(letter.log()))
+                        .filter(place -> !place.complete && place.isAfter(own))
                         .filter(_ -> !letter.complete() || recordExists.getAsBoolean()));
     }
 
-    /** Returns the later letters with the same offset and content that name other logs, sorted by those. The caller may change the map. */
+    /** Returns the later letters that name other logs, sorted by those, with the same offset, and the same content unless one is incomplete. */
     Map<String, Place> laterFromOtherLogs(DeadLetter letter, String log, StoredRecord stored) {
-        var own = new Place(log, stored);
-        Map<String, Place> later = new TreeMap<>(equalLetters(letter, stored));
+        var own = new Place(log, letter, stored);
+        Map<String, Place> later = new TreeMap<>(atOffset(letter));
+        later.values().removeIf(place -> place.complete && letter.complete());
+        equalLetters(letter, stored).forEach((origin, place) -> later.merge(origin, place, Place::lastOf));
         later.remove(letter.log());
         later.values().removeIf(place -> !place.isAfter(own));
         return later;
@@ -167,8 +187,8 @@ final class LastLetters {
         return last.getOrDefault(content(letter, stored), Map.of());
     }
 
-    private static Map.Entry<String, Long> origin(DeadLetter letter) {
-        return Map.entry(letter.log(), letter.offset());
+    private Map<String, Place> atOffset(DeadLetter letter) {
+        return lastByOffset.getOrDefault(letter.offset(), Map.of());
     }
 
     /** The offset is not enough, because a letter that does not match its record must not take the place of one that does. */

@@ -2,7 +2,6 @@ package io.walnut.cli.group;
 
 import com.google.common.base.Ascii;
 import com.google.common.base.Joiner;
-import com.google.common.collect.Iterables;
 import io.walnut.cli.group.LetterOrigins.BadLetterException;
 import io.walnut.cli.log.Partitions;
 import io.walnut.cli.options.ClientCommand;
@@ -15,7 +14,6 @@ import io.walnut.client.CursorMove;
 import io.walnut.client.DeadLetter;
 import io.walnut.client.LogDetails;
 import io.walnut.client.LogReader;
-import io.walnut.client.ReadOptions;
 import io.walnut.client.StoredRecord;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
@@ -44,7 +42,6 @@ abstract class LetterCommand extends ClientCommand {
     static final String SKIP_ADVICE =
             "add --skip to pass over, for good, all letters that are invalid, too large, not allowed by --log, or from a log that is gone; --skip --dry-run lists them, except for those that are too large";
 
-    private static final int MAX_NAMED_LOGS = 3;
     private static final int MAX_REASON_LENGTH = 1_000;
 
     @Parameters(index = "0", paramLabel = "GROUP", description = "Name of the group.")
@@ -88,6 +85,12 @@ abstract class LetterCommand extends ClientCommand {
             description =
                     "Use letters that look like later ones, but may be from another log or a copy, or that are too many to compare.")
     boolean evenIfRepeated;
+
+    @Option(
+            names = "--prefer-usable",
+            description =
+                    "Use letters that look like later ones if the command cannot use those, as when their log is gone.")
+    boolean preferUsable;
 
     @Option(
             names = "--before-time",
@@ -184,6 +187,7 @@ abstract class LetterCommand extends ClientCommand {
         final GroupMoves moves;
         private final LogDetails log;
         private final RestoredLetters fromBackup;
+        private final Lookalikes lookalikes;
         private long position;
 
         Pass(Walnut walnut, LogDetails log) {
@@ -194,6 +198,7 @@ abstract class LetterCommand extends ClientCommand {
             this.positions = new GroupPositions(walnut, group, name, sources);
             this.moves = new GroupMoves(positions, sources);
             this.fromBackup = new RestoredLetters(walnut, name, restored);
+            this.lookalikes = new Lookalikes(moves, sources, this::isUsable);
             this.position = log.cursors().getOrDefault(CURSOR_PREFIX + group, 0L);
         }
 
@@ -201,7 +206,7 @@ abstract class LetterCommand extends ClientCommand {
         abstract void add(DeadLetter letter, StoredRecord stored) throws IOException, BadLetterException;
 
         /** Throws unless the log that a letter names lets the command use it. */
-        abstract void requireOrigin(DeadLetter letter, StoredRecord stored)
+        abstract void requireUsableOrigin(DeadLetter letter, StoredRecord stored)
                 throws BadInputException, BadLetterException;
 
         /** Takes the step for the added letters, which are all below {@code next}. Does nothing if there are none. */
@@ -220,81 +225,37 @@ abstract class LetterCommand extends ClientCommand {
                     .isPresent());
         }
 
-        /**
-         * Throws if a later letter may or may not stand for the same record, which only the operator can tell. One that names another log
-         * has a reason of its own, because logs often get equal records. So has one that the command would refuse, because skipping both
-         * would lose the record.
-         */
+        /** Throws if a later letter may or may not stand for the same record, unless the operator has decided. */
         final void requireNoLaterLookalike(DeadLetter letter, StoredRecord stored)
                 throws BadInputException, BadLetterException {
-            boolean anyName = moves.mayHaveLetterUnderOtherName(letter, stored);
-            boolean isUnknown = moves.mayHaveUnknownMove(letter, stored);
-            if ((evenIfRepeated && skippedReasons.isEmpty())
-                    || !(anyName || isUnknown || moves.mayHaveLetterUnderUnreliableName(letter, stored))) {
+            if ((evenIfRepeated && skippedReasons.isEmpty()) || !lookalikes.mayExist(letter, stored)) {
                 return;
             }
-            Optional<LastLetters.Place> sameName = later(letter, stored, () -> true);
-            if (sameName.filter(this::wouldUse).isPresent()) {
-                requireDecision(SkipReasons.REPEATED, underSameName(sameName.orElseThrow()));
-            }
-            Map<String, LastLetters.Place> others = lastLetters().laterFromOtherLogs(letter, name, stored);
-            others.keySet().removeIf(log -> !anyName && !(isUnknown && moves.mayShareRecords(log, letter, stored)));
-            List<String> usable = others.entrySet().stream()
-                    .filter(each -> wouldUse(each.getValue()))
-                    .map(Map.Entry::getKey)
-                    .limit(MAX_NAMED_LOGS + 1)
-                    .toList();
-            if (!usable.isEmpty()) {
-                requireDecision(SkipReasons.REPEATED_ELSEWHERE, fromOtherLogs(letter, usable));
-            } else if (sameName.map(place -> !wouldUse(place)).orElse(!others.isEmpty())) {
-                requireDecision(
-                        SkipReasons.REPEATED_UNUSABLE,
-                        sameName.map(Pass::underSameName)
-                                        .orElseGet(() -> fromOtherLogs(letter, List.copyOf(others.keySet())))
-                                + ". This command cannot use the later letter, so it does not deliver the record if you skip this one");
-            }
-        }
-
-        private void requireDecision(String kindOfRepeat, String doubt) throws BadLetterException {
-            if (!evenIfRepeated || skippedReasons.contains(kindOfRepeat)) {
-                throw new BadLetterException(
-                        doubt,
-                        "if no later letter delivers its record, add --even-if-repeated. That decides for all such letters, unless --before-time limits them",
-                        kindOfRepeat);
-            }
-        }
-
-        /** Returns whether a letter is in the logs that the command goes through, and would not be refused for its origin. */
-        private boolean wouldUse(LastLetters.Place place) {
-            if (place.isInOtherLog()) {
-                return false;
-            }
-            try (LogReader reader =
-                    walnut.read(place.log(), ReadOptions.from(place.offset()).max(1))) {
-                StoredRecord stored = reader.next();
-                if (stored != null) {
-                    requireOrigin(DeadLetter.of(stored), stored);
+            for (Lookalikes.Doubt doubt : lookalikes.doubts(
+                    letter,
+                    stored,
+                    later(letter, stored, () -> true),
+                    lastLetters().laterFromOtherLogs(letter, name, stored))) {
+                boolean isUnusable = doubt.reason().equals(SkipReasons.REPEATED_UNUSABLE);
+                if (skippedReasons.contains(doubt.reason()) || !(evenIfRepeated || (isUnusable && preferUsable))) {
+                    throw new BadLetterException(
+                            doubt.text(),
+                            isUnusable
+                                    ? "unless that one has delivered the record or will, add --prefer-usable, and skip it when its turn comes"
+                                    : "if they stand for different records, add --even-if-repeated. That decides for all letters that look like later ones, "
+                                            + "whichever log those name, unless --before-time or --skip-reason limits them",
+                            doubt.reason());
                 }
-                return stored != null;
-            } catch (BadLetterException
-                    | BadInputException
-                    | WalnutException.PermissionDenied
-                    | WalnutException.OffsetTrimmed e) {
-                return false;
             }
         }
 
-        private static String underSameName(LastLetters.Place later) {
-            return "the later letter at " + later.text()
-                    + " has the same offset and content, but may be from another log of that name";
-        }
-
-        private static String fromOtherLogs(DeadLetter letter, List<String> logs) {
-            return "its record is from '" + letter.log()
-                    + "', and a later letter with the same offset and content is from '"
-                    + String.join("', another from '", Iterables.limit(logs, MAX_NAMED_LOGS))
-                    + (logs.size() > MAX_NAMED_LOGS ? "', and more are from further logs" : "'")
-                    + "; two letters stand for one record only if one log is a copy of the other, or was renamed";
+        private boolean isUsable(StoredRecord letter) {
+            try {
+                requireUsableOrigin(DeadLetter.of(letter), letter);
+                return true;
+            } catch (BadLetterException | BadInputException | WalnutException.PermissionDenied e) {
+                return false;
+            }
         }
 
         private Optional<LastLetters.Place> later(DeadLetter letter, StoredRecord stored, BooleanSupplier recordExists)

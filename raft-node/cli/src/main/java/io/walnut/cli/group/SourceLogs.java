@@ -65,7 +65,7 @@ final class SourceLogs {
                 log, ReadOptions.from(Math.max(0, offset)).max(1).skipTrimmed().skipLost())) {
             StoredRecord found = reader.next();
             if (found != null && found.offset() == offset) {
-                return Optional.of(isCopy(record, found));
+                return Optional.of(isCopy(record, found.record()));
             }
             return found != null || offset < walnut.describe(log).endOffset() ? Optional.empty() : Optional.of(false);
         } catch (WalnutException.OffsetBeyondEnd e) {
@@ -75,9 +75,19 @@ final class SourceLogs {
         }
     }
 
-    private static boolean isCopy(Record original, StoredRecord record) {
+    /** Returns the record at an offset, unless it or its log is gone, or the operator may not read it. */
+    Optional<StoredRecord> find(String log, long offset) {
+        try (LogReader reader = walnut.read(
+                log, ReadOptions.from(Math.max(0, offset)).max(1).skipTrimmed().skipLost())) {
+            return Optional.ofNullable(reader.next()).filter(found -> found.offset() == offset);
+        } catch (WalnutException.LogNotFound | WalnutException.InvalidRequest | WalnutException.OffsetBeyondEnd e) {
+            return Optional.empty();
+        }
+    }
+
+    static boolean isCopy(Record original, Record record) {
         return Arrays.equals(record.value(), original.value())
                 && Arrays.equals(record.key().orElse(null), original.key().orElse(null))
-                && LetterOrigins.headers(record.record()).equals(LetterOrigins.headers(original));
+                && LetterOrigins.headers(record).equals(LetterOrigins.headers(original));
     }
 }

@@ -4,11 +4,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.common.cache.Cache;
 import com.google.common.cache.CacheBuilder;
-import com.google.common.collect.EvictingQueue;
+import com.google.common.collect.HashMultiset;
+import com.google.common.collect.Multiset;
 import com.google.common.hash.HashCode;
 import com.google.common.hash.Hasher;
 import com.google.common.hash.Hashing;
 import io.walnut.cli.output.BadInputException;
+import io.walnut.client.KeyHistoryReader;
 import io.walnut.client.Record;
 import io.walnut.client.TopicRecord;
 import io.walnut.client.Walnut;
@@ -16,8 +18,9 @@ import io.walnut.client.WalnutException;
 import io.walnut.text.Printable;
 import java.nio.ByteBuffer;
 import java.util.HashSet;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
-import java.util.Queue;
 import java.util.Set;
 
 /**
@@ -31,31 +34,49 @@ final class TargetHistories {
 
     private final Walnut walnut;
 
-    private record History(Set<HashCode> contents, boolean isComplete) {}
+    /** What is known of the history of one key. */
+    private static final class History {
+        /** Without the records of this run, whose letters are known to be different ones. */
+        final Set<HashCode> contents = new HashSet<>();
+
+        /** What this run has appended since the last read. */
+        final Multiset<HashCode> unreadOwn = HashMultiset.create();
+
+        Optional<Map.Entry<String, Long>> newest = Optional.empty();
+        boolean isComplete = true;
+        boolean isStale = true;
+        String version = "";
+    }
 
     private final Cache<ByteBuffer, History> byKey = CacheBuilder.newBuilder()
             .concurrencyLevel(1)
             .maximumWeight(MAX_CACHED)
-            .<ByteBuffer, History>weigher((key, history) -> 2 + key.remaining() / 64 + history.contents.size())
+            .<ByteBuffer, History>weigher((key, history) -> 4 + key.remaining() / 64 + history.contents.size())
             .build();
-
-    /** A history that is read again lacks the records that still wait for their step. */
-    private final Queue<HashCode> lastAdded = EvictingQueue.create(LetterCommand.STEP_RECORDS);
 
     TargetHistories(Walnut walnut) {
         this.walnut = walnut;
     }
 
     /**
-     * Returns whether the target has an identical record, or is about to get one. The record must have a key.
+     * Compares a record, which must have a key.
      *
      * @param target has the same name in every call
      * @param letter names the record's letter in an error
+     * @return empty if the target has an identical record, and otherwise the version of the key, which is "" with nodes of 0.5.0
      * @throws BadInputException if the history is too long, or cannot be read as a whole
      */
-    boolean hasIdentical(HistoryScopes.Scope target, Record record, String letter) throws BadInputException {
+    Optional<String> versionWithout(HistoryScopes.Scope target, Record record, String letter) throws BadInputException {
         try {
-            return hasIdentical(target, record);
+            History history = history(target, record.key().orElseThrow());
+            if (history.contents.contains(content(record))) {
+                return Optional.empty();
+            }
+            if (!history.isComplete) {
+                throw new NotComparableException(
+                        "that key has more than " + MAX_COMPARED + " records there", USE_ANOTHER_LOG);
+            }
+            return Optional.of(history.version);
         } catch (NotComparableException e) {
             // Not an error of one letter, because an option that skips letters must not pass over those that may be
             // new.
@@ -66,61 +87,72 @@ final class TargetHistories {
         }
     }
 
-    private boolean hasIdentical(HistoryScopes.Scope target, Record record) throws NotComparableException {
+    /** Notes that this run has appended a record. */
+    void appended(Record record) {
+        cached(record).ifPresent(history -> history.unreadOwn.add(content(record)));
+        mayHaveChanged(record);
+    }
+
+    /** Makes the next comparison read what has been added to the history of a record's key. */
+    void mayHaveChanged(Record record) {
+        cached(record).ifPresent(history -> history.isStale = true);
+    }
+
+    private Optional<History> cached(Record record) {
+        return record.key().map(key -> byKey.getIfPresent(ByteBuffer.wrap(key)));
+    }
+
+    private History history(HistoryScopes.Scope target, byte[] key) throws NotComparableException {
         if (target.kind() == HistoryScopes.Kind.HIDDEN) {
             throw notReadable();
         }
         Optional<String> deleted = target.deletedPartition();
         if (deleted.isPresent()) {
             throw new NotComparableException(
-                    "'" + deleted.get() + "' is deleted, and may return with it", "undelete or purge that log");
+                    "'" + deleted.get() + "' is deleted, and may return with it", "undelete that log");
         }
-        byte[] key = record.key().orElseThrow();
-        History history;
-        try {
-            history = byKey.asMap().computeIfAbsent(ByteBuffer.wrap(key), _ -> read(target.name(), key));
-        } catch (WalnutException.PermissionDenied e) {
-            throw notReadable();
-        } catch (WalnutException.InvalidRequest e) {
-            throw new NotComparableException(
-                    "the cluster refuses to read them as a whole (" + e.getMessage() + ")", USE_ANOTHER_LOG);
-        }
-        HashCode content = content(record);
-        boolean found = history.contents.contains(content) || lastAdded.contains(content);
-        if (!found && !history.isComplete) {
-            throw new NotComparableException(
-                    "that key has more than " + MAX_COMPARED + " records there", USE_ANOTHER_LOG);
-        }
-        return found;
-    }
-
-    /** Notes that a record is to be appended to the target. Does nothing unless the history of its key has just been compared. */
-    void add(Record record) {
-        record.key()
-                .ifPresent(key -> byKey.asMap().computeIfPresent(ByteBuffer.wrap(key), (_, history) -> {
-                    HashCode content = content(record);
-                    lastAdded.add(content);
-                    history.contents.add(content);
-                    return history;
-                }));
-    }
-
-    private History read(String target, byte[] key) {
-        Set<HashCode> contents = new HashSet<>();
-        int count = 0;
-        for (TopicRecord each : walnut.history(target, key).readBackwards()) {
-            if (++count > MAX_COMPARED) {
-                return new History(contents, false);
+        History history = Objects.requireNonNullElseGet(byKey.getIfPresent(ByteBuffer.wrap(key)), History::new);
+        if (history.isStale) {
+            try {
+                readNewRecords(walnut.history(target.name(), key).readBackwards(), history);
+            } catch (WalnutException.PermissionDenied e) {
+                throw notReadable();
+            } catch (WalnutException.InvalidRequest e) {
+                throw new NotComparableException(
+                        "the cluster refuses to read them as a whole (" + e.getMessage() + ")", USE_ANOTHER_LOG);
             }
-            contents.add(content(each.record().record()));
+            byKey.put(ByteBuffer.wrap(key), history); // with its new weight
         }
-        return new History(contents, true);
+        return history;
+    }
+
+    private static void readNewRecords(KeyHistoryReader reader, History history) {
+        Optional<Map.Entry<String, Long>> known = history.newest;
+        int count = 0;
+        for (TopicRecord each : reader) {
+            var place = Optional.of(Map.entry(each.log(), each.record().offset()));
+            if (place.equals(known)) {
+                break;
+            }
+            if (count == 0) {
+                history.newest = place;
+            }
+            if (++count > MAX_COMPARED) {
+                history.isComplete = false;
+                break;
+            }
+            HashCode content = content(each.record().record());
+            if (!history.unreadOwn.remove(content)) {
+                history.contents.add(content);
+            }
+        }
+        history.version = reader.version();
+        history.isStale = false;
     }
 
     private static HashCode content(Record record) {
-        byte[] key = record.key().orElseThrow();
-        Hasher hasher = Hashing.murmur3_128().newHasher().putInt(key.length).putBytes(key);
-        hasher.putInt(record.value().length).putBytes(record.value());
+        Hasher hasher =
+                Hashing.murmur3_128().newHasher().putInt(record.value().length).putBytes(record.value());
         LetterOrigins.headers(record)
                 .forEach(header -> hasher.putInt(header.getKey().length())
                         .putUnencodedChars(header.getKey())

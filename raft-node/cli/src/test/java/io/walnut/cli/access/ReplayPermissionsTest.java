@@ -45,6 +45,7 @@ class ReplayPermissionsTest {
                 - {who: "client:user", logs: retries, verbs: [append]}
                 - {who: "client:user", logs: ledger, verbs: [append]}
                 - {who: "client:user", logs: "journal/1", verbs: [read, append]}
+                - {who: "client:user", logs: "account/7", verbs: [read, append]}
                 tokens:
                 - {who: "admin:root", sha256: "%s"}
                 - {who: "client:user", sha256: "%s"}
@@ -187,6 +188,9 @@ class ReplayPermissionsTest {
         assertThatThrownBy(() -> user.command("group replay detour narrow-detour.dead --to journal/1"))
                 .hasMessageContainingAll("histories of 'journal'", "the right 'read'");
         assertThat(end("journal/1")).isZero();
+        admin.java.createLog("account/7", LogSettings.KEEP_ALL.withIndexKeys(true));
+        assertThat(user.command("group replay detour narrow-detour.dead --to account/7 --dry-run"))
+                .contains("account/7=1");
 
         user.command(replay + " --force");
         assertThat(end("ledger")).isEqualTo(2);

@@ -89,6 +89,13 @@ class LettersBeforeUpgradeTest {
 
             walnut.delete("jobs");
             assertThat(run(golden, false, replay)).contains("cannot replay", "--skip-reason repeated-elsewhere");
+
+            walnut.createLog("notes");
+            walnut.append("notes", Record.of(new byte[1]));
+            failUntil(walnut, "notes", 3);
+            walnut.delete("notes");
+            assertThat(run(golden, false, "group replay g dead --skip --dry-run"))
+                    .contains("mails=1");
         }
     }
 

@@ -34,6 +34,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
@@ -627,8 +628,8 @@ class RedeliveryTest {
 
         String replay = "group replay drilled drilled.dead --even-if-processed";
         assertThat(ports.run("", replay).err()).contains("the same offset and content");
-        assertThat(ports.run("", replay + " --force").err()).contains("--even-if-repeated");
-        ports.cli("", replay + " --even-if-repeated");
+        assertThat(ports.run("", replay + " --force").err()).contains("--prefer-usable");
+        ports.cli("", replay + " --prefer-usable");
         assertThat(values("drilled")).containsExactly("timer", "poison", "poison");
     }
 
@@ -750,17 +751,104 @@ class RedeliveryTest {
     }
 
     @Test
-    void identicalEventsOfOneRunNeedADecisionToo() throws Exception {
-        create("echo", LogSettings.KEEP_ALL, "paid", "sent", "paid");
+    void identicalEventsOfOneRunAreAllReplayed() throws Exception {
+        String[] events = Collections.nCopies(250, "clicked").toArray(String[]::new);
+        create("echo", LogSettings.KEEP_ALL, events);
         failAll("echo");
         walnut.createLog("echo.store", LogSettings.KEEP_ALL.withIndexKeys(true));
-        String replay = "group replay echo echo.dead --to echo.store";
-        for (String options : List.of(" --dry-run", "", "")) {
-            assertThat(ports.run("", replay + options).err()).contains("cannot replay the letter at offset 2");
+        ports.cli("", "group replay echo echo.dead --to echo.store");
+        assertThat(values("echo.store")).containsExactly(events);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"log", "topic", "partition", "numbered"})
+    void twoGroupsThatReplayAtOnceStoreEachEventOnce(String kind) throws Exception {
+        String name = "race-" + kind;
+        String store = name + ".store";
+        LogSettings indexed = LogSettings.KEEP_ALL.withIndexKeys(true);
+        switch (kind) {
+            case "log" -> walnut.createLog(store, indexed);
+            case "numbered" -> List.of("/0", "/1").forEach(number -> walnut.createLog(store + number, indexed));
+            default -> walnut.partitioned(store).create(2, indexed);
         }
-        assertThat(values("echo.store")).containsExactly("paid", "sent");
-        ports.cli("", replay + " --force");
-        assertThat(values("echo.store")).containsExactly("paid", "sent", "paid");
+        String target = kind.equals("log") || kind.equals("topic") ? store : store + "/1";
+        String[] events =
+                IntStream.range(0, 300).mapToObj(number -> "event " + number).toArray(String[]::new);
+        List<String> groups = List.of(name + "-a", name + "-b");
+        for (String group : groups) {
+            create(group, LogSettings.KEEP_ALL, events);
+            failAll(group);
+        }
+        List<String> commands = groups.stream()
+                .map(group -> "group replay " + group + " " + group + ".dead --to " + target
+                        + " --skip-reason history --skip-reason maybe-in-history")
+                .toList();
+        try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+            commands.forEach(command -> threads.execute(() -> ports.run("", command)));
+        }
+        commands.forEach(command -> ports.cli("", command));
+        assertThat(values(kind.equals("log") ? store : store + "/1")).containsExactlyInAnyOrder(events);
+    }
+
+    @Test
+    void anIncompleteLetterGivesWayToALaterOneInAnyPartition() throws Exception {
+        walnut.createLog("bulky");
+        for (int number = 0; number < 8; number++) {
+            walnut.append("bulky", Record.of(new byte[] {(byte) number}, new byte[3_000]));
+        }
+        ports.cli("", "log create bulky.dead --partitions 4 --max-record-bytes 1000");
+        for (int letters : List.of(8, 16)) {
+            try (Worker _ = worker("bulky").deadLetters("bulky.dead", 1).startForEach((_, _) -> {
+                throw new IOException("a bug");
+            })) {
+                await(() -> walnut.partitioned("bulky.dead").describe().topic().recordCount() == letters);
+            }
+            if (letters == 8) {
+                ports.cli("", "log alter bulky.dead --max-record-bytes 100000");
+                ports.cli("", "group seek bulky 0");
+            }
+        }
+        ports.cli("", "group replay bulky bulky.dead --even-if-processed");
+        assertThat(walnut.describe("bulky").endOffset()).isEqualTo(16);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void anIncompleteLetterIsComparedWithThatOfACopy(boolean first, @TempDir Path backups) throws Exception {
+        String name = "halved-" + first;
+        String limit = "log alter " + name + ".dead --max-record-bytes ";
+        JobQueue queue = queueWithTimer(name, "x".repeat(3_000));
+        ports.cli("", "backup create " + backups);
+        ports.cli("", limit + (first ? 1_000 : 100_000));
+        rejectOne(queue, name + ".dead");
+        ports.cli("", limit + (first ? 100_000 : 1_000));
+        rejectInCopy(name, backups);
+        assertThat(records(name + ".dead"))
+                .map(letter -> DeadLetter.of(letter).complete())
+                .containsExactly(!first, first);
+        assertThat(ports.run("", redeliver(name) + " --even-if-processed").err())
+                .contains("--skip-reason repeated-elsewhere");
+    }
+
+    @Test
+    void aLetterIsNotSkippedForOneFromAHistory(@TempDir Path backups) throws Exception {
+        JobQueue queue = queueWithTimer("annals", "poison");
+        ports.cli("", "backup create " + backups);
+        rejectOne(queue, "annals.dead");
+        rejectInCopy("annals", backups);
+        ports.cli("", "log alter annals.copy --index-keys");
+        assertThat(ports.run("", "group replay annals annals.dead --even-if-processed --skip-reason repeated-elsewhere")
+                        .err())
+                .contains("cannot replay the letter at offset 0", "--prefer-usable");
+    }
+
+    /** Gives the job of {@link #queueWithTimer} a second letter, from {@code NAME.copy}. */
+    private void rejectInCopy(String name, Path backups) throws Exception {
+        ports.cli("", "backup restore-log " + backups + " " + name + " --as " + name + ".copy");
+        JobQueue copy = walnut.queue(name + ".copy", name);
+        copy.create(QueueSettings.DEFAULTS.withDeadLetterLog(name + ".dead"));
+        copy.reject(List.of(copy.take(1, Duration.ofSeconds(10)).getFirst().receipt()), "a bug");
+        await(() -> walnut.describe(name + ".dead").endOffset() == 2);
     }
 
     @ParameterizedTest
@@ -828,9 +916,12 @@ class RedeliveryTest {
         assertThat(ports.cli("", replay + "/2")).contains("tenant/2=1");
 
         walnut.createLog("tenant/0", indexed);
-        assertThat(ports.run("", replay + "/2").err()).contains("already has an identical record");
-        walnut.trim("tenant/1", 1);
-        assertThat(ports.run("", replay + "/2").err()).contains("cannot replay", "--force");
+        assertThat(ports.run("", replay + "/2").err()).contains("cannot replay", "the numbered logs of", "--force");
+        create("tenant.other", LogSettings.KEEP_ALL, "new");
+        failAll("tenant.other");
+        walnut.createLog("tenant/57");
+        walnut.delete("tenant/57");
+        ports.cli("", "group replay tenant.other tenant.other.dead --to tenant/2");
         assertThat(ports.cli("", replay + "/2 --force")).contains("tenant/2=1");
         assertThat(ports.run("", replay + " --force").err()).contains("keeps the history of its keys");
 
@@ -883,18 +974,14 @@ class RedeliveryTest {
         JobQueue queue = queueWithTimer(name, "poison");
         ports.cli("", "backup create " + backups);
         rejectOne(queue, name + ".dead");
-        ports.cli("", "backup restore-log " + backups + " " + name + " --as " + name + ".copy");
-        JobQueue copy = walnut.queue(name + ".copy", name);
-        copy.create(QueueSettings.DEFAULTS.withDeadLetterLog(name + ".dead"));
-        copy.reject(List.of(copy.take(1, Duration.ofSeconds(10)).getFirst().receipt()), "a bug");
-        await(() -> walnut.describe(name + ".dead").endOffset() == 2);
+        rejectInCopy(name, backups);
         String command = "group " + verb + " " + name + " " + name + ".dead --even-if-processed";
         assertThat(ports.run("", command).err()).contains("--skip-reason repeated-elsewhere");
 
         purge(name + ".copy");
         command += " --skip-reason repeated-elsewhere --skip";
         assertThat(ports.run("", command).err()).contains("cannot " + verb, "--skip-reason repeated-unusable");
-        assertThat(ports.cli("", command + " --even-if-repeated")).contains(name + "=1");
+        assertThat(ports.cli("", command + " --prefer-usable")).contains(name + "=1");
     }
 
     @Test

@@ -1,0 +1,121 @@
+package io.walnut.cli.group;
+
+import com.google.common.collect.Iterables;
+import io.walnut.cli.group.LastLetters.Place;
+import io.walnut.client.DeadLetter;
+import io.walnut.client.Record;
+import io.walnut.client.StoredRecord;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Predicate;
+
+/**
+ * Sorts the later letters that may or may not stand for the record of a letter, which only the operator can tell. One that names another log
+ * has a reason of its own, because logs often get equal records. So has one that the command would refuse, because skipping both would lose
+ * the record.
+ */
+final class Lookalikes {
+    private static final int MAX_NAMED_LOGS = 3;
+
+    private final GroupMoves moves;
+    private final SourceLogs sources;
+    private final Predicate<StoredRecord> isUsable;
+
+    /** @param reason one of {@link SkipReasons} */
+    record Doubt(String reason, String text) {}
+
+    /** @param isUsable whether the command would accept a letter, as far as the log that it names decides that */
+    Lookalikes(GroupMoves moves, SourceLogs sources, Predicate<StoredRecord> isUsable) {
+        this.moves = moves;
+        this.sources = sources;
+        this.isUsable = isUsable;
+    }
+
+    /** Returns whether the record of a letter may have failed again, without this being certain from a later letter. */
+    boolean mayExist(DeadLetter letter, StoredRecord stored) {
+        return hasKnownCause(letter, stored) || moves.mayHaveUnknownMove(letter, stored);
+    }
+
+    private boolean hasKnownCause(DeadLetter letter, StoredRecord stored) {
+        return moves.mayHaveLetterUnderOtherName(letter, stored)
+                || moves.mayHaveLetterUnderUnreliableName(letter, stored);
+    }
+
+    /**
+     * Returns the doubts about a letter.
+     *
+     * @param sameName the last of its lookalikes that name its log
+     * @param otherNames the last one for each other log
+     */
+    List<Doubt> doubts(
+            DeadLetter letter, StoredRecord stored, Optional<Place> sameName, Map<String, Place> otherNames) {
+        List<Doubt> doubts = new ArrayList<>();
+        sameName.filter(this::isUsable)
+                .ifPresent(later -> doubts.add(new Doubt(SkipReasons.REPEATED, underSameName(later))));
+        List<Map.Entry<String, Place>> others = otherNames.entrySet().stream()
+                .filter(each -> mayShareRecords(each.getKey(), letter, stored)
+                        && mayHaveSameContent(letter, stored, each.getKey(), each.getValue()))
+                .toList();
+        List<Map.Entry<String, Place>> usable = others.stream()
+                .filter(each -> isUsable(each.getValue()))
+                .limit(MAX_NAMED_LOGS + 1)
+                .toList();
+        if (!usable.isEmpty()) {
+            doubts.add(new Doubt(SkipReasons.REPEATED_ELSEWHERE, fromOtherLogs(letter, usable)));
+        }
+        // If only the age of the letter casts doubt, and this run cannot use both, it has the effect of earlier
+        // releases.
+        if (doubts.isEmpty() && (sameName.isPresent() || !others.isEmpty()) && hasKnownCause(letter, stored)) {
+            doubts.add(new Doubt(
+                    SkipReasons.REPEATED_UNUSABLE,
+                    sameName.map(Lookalikes::underSameName).orElseGet(() -> fromOtherLogs(letter, others))
+                            + ". This command cannot use the later letter"));
+        }
+        return doubts;
+    }
+
+    private boolean mayShareRecords(String log, DeadLetter letter, StoredRecord stored) {
+        return moves.mayHaveLetterUnderOtherName(letter, stored)
+                || (moves.mayHaveUnknownMove(letter, stored) && moves.mayShareRecords(log, letter, stored));
+    }
+
+    /** The content of an incomplete letter is known only while its log has the record. */
+    private boolean mayHaveSameContent(DeadLetter letter, StoredRecord stored, String laterLog, Place later) {
+        if (letter.complete() && later.complete()) {
+            return true;
+        }
+        Optional<Record> own = letter.complete()
+                ? Optional.of(DeadLetter.original(stored))
+                : sources.find(letter.log(), letter.offset()).map(StoredRecord::record);
+        Optional<Record> other = later.complete() && !later.isInOtherLog()
+                ? sources.find(later.log(), later.offset()).map(DeadLetter::original)
+                : sources.find(laterLog, letter.offset()).map(StoredRecord::record);
+        return own.isEmpty() || other.isEmpty() || SourceLogs.isCopy(own.get(), other.get());
+    }
+
+    private boolean isUsable(Place later) {
+        return !later.isInOtherLog()
+                && sources.find(later.log(), later.offset()).filter(isUsable).isPresent();
+    }
+
+    private static String underSameName(Place later) {
+        return "the later letter at " + later.text()
+                + " has the same offset and content, but may be from another log of that name, because of an undelete, a restore or the upgrade to 0.6.0";
+    }
+
+    private static String fromOtherLogs(DeadLetter letter, List<Map.Entry<String, Place>> later) {
+        List<String> logs = later.stream().map(Map.Entry::getKey).toList();
+        return "its record is from '" + letter.log()
+                + "', and a later letter with the same offset and content is from '"
+                + String.join("', another from '", Iterables.limit(logs, MAX_NAMED_LOGS))
+                + (logs.size() > MAX_NAMED_LOGS ? "', and more are from further logs" : "'")
+                + (letter.complete()
+                                && later.stream()
+                                        .allMatch(each -> each.getValue().complete())
+                        ? ""
+                        : "; an incomplete letter whose record is gone counts as having any content")
+                + "; two letters stand for one record only if one log is a copy of the other, or was renamed";
+    }
+}
