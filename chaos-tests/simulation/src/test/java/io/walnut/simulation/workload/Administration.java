@@ -375,7 +375,11 @@ public final class Administration implements Activity {
                                 .noneMatch(deleted -> deleted.name().equals(name)
                                         && deleted.logs().getFirst().equals(first)))
                 .may(Code.UNAVAILABLE, () -> scene.hasRivalRecovery(admin.name))
-                .may(Code.REFUSED, () -> first.name.contains("/"));
+                .may(Code.REFUSED, () -> first.name.contains("/"))
+                // partitions.md: "A log and a topic cannot have the same name".
+                .may(
+                        Code.REFUSED,
+                        () -> !purges && !scene.model.logsOf(as + "/0").isEmpty());
         admin.call(reasons, (node, call) -> {
             scene.recover(node.service(), call, name, first, as, first.id % 4 == 0, admin.name);
             return null;
