@@ -420,6 +420,7 @@ final class GroupReplayCommand extends LetterCommand {
                 try {
                     append(List.of(original), next);
                 } catch (WalnutException.RecordTooLarge e) {
+                    requireNoCondition(original);
                     List<LogAppend> appends = split(List.of(original));
                     if (appends.size() > 1
                             || !walnut.groups()
@@ -430,12 +431,26 @@ final class GroupReplayCommand extends LetterCommand {
                                             move(next))) {
                         throw e;
                     }
-                    histories.appended(original.record);
                     advance(next, 1, sizes(appends));
                 }
             } catch (WalnutException.RecordTooLarge | WalnutException.OffsetTrimmed e) {
                 skip(original.letterOffset, e);
             }
+        }
+
+        /** The cluster itself copies a record that is above its limits, and that call has no condition. */
+        private void requireNoCondition(Original original) throws BadInputException {
+            Optional<String> log = comparedLog(original);
+            if (log.isPresent() && !scopes.isAboveLimit(log.get(), original.sizeBytes())) {
+                throw new BadInputException("the record of " + describe(original.letterOffset)
+                        + " is above the limits of the cluster, so it cannot be appended on the condition that its history in '"
+                        + to + "' is unchanged; add --force while no other replay writes there. " + FORCE_WARNING);
+            }
+        }
+
+        /** Returns the log that gets a record, if the record has been compared with its history there. */
+        private Optional<String> comparedLog(Original original) {
+            return destination(original.target, original.record).filter(log -> !force && scopes.keepsHistory(log));
         }
 
         /** Another writer, such as the replay of another group, must not add to a history between its comparison and the append. */
@@ -466,8 +481,8 @@ final class GroupReplayCommand extends LetterCommand {
 
         private String[] comparedVersions(List<Original> records) throws BadInputException {
             Map<ByteBuffer, String> versions = new HashMap<>();
-            for (Original each : force ? List.<Original>of() : records) {
-                Optional<String> log = destination(each.target, each.record).filter(scopes::keepsHistory);
+            for (Original each : records) {
+                Optional<String> log = comparedLog(each);
                 if (log.isPresent()) {
                     String letter = describe(each.letterOffset);
                     String version = histories

@@ -53,6 +53,11 @@ final class HistoryScopes {
         return settings(log).compactByKey();
     }
 
+    boolean isAboveLimit(String log, long recordBytes) {
+        long limit = settings(log).maxRecordBytes();
+        return limit > 0 && recordBytes > limit;
+    }
+
     private LogSettings settings(String log) {
         return settings.computeIfAbsent(log, name -> walnut.details(name).settings());
     }

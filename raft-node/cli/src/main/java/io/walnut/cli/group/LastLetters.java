@@ -24,6 +24,7 @@ import java.util.TreeMap;
 import java.util.function.BiPredicate;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,15 +52,35 @@ final class LastLetters {
      * Where a letter is.
      *
      * @param complete false if it is incomplete, or has taken the place of an incomplete one
+     * @param lastHere for a letter in another log: the last of those whose place it has taken in the logs that the command goes through
      */
-    record Place(long timeMs, String log, long offset, boolean complete) {
+    record Place(
+            long timeMs,
+            String log,
+            long offset,
+            boolean complete,
+            @Nullable Place lastHere) {
         Place(String log, DeadLetter letter, StoredRecord stored) {
-            this(stored.timestamp().toEpochMilli(), log, stored.offset(), letter.complete());
+            this(stored.timestamp().toEpochMilli(), log, stored.offset(), letter.complete(), null);
         }
 
         static Place lastOf(Place one, Place other) {
             Place last = one.isAfter(other) ? one : other;
-            return new Place(last.timeMs, last.log, last.offset, one.complete && other.complete);
+            Place lastHere = last.isInOtherLog()
+                    ? Stream.concat(one.here().stream(), other.here().stream())
+                            .max(BY_TIME)
+                            .orElse(null)
+                    : null;
+            return new Place(last.timeMs, last.log, last.offset, one.complete && other.complete, lastHere);
+        }
+
+        private Optional<Place> here() {
+            return Optional.ofNullable(isInOtherLog() ? lastHere : this);
+        }
+
+        /** Returns the letter to consider in place of an earlier one. One that the command will come to has precedence. */
+        private Place inPlaceOf(Place earlier) {
+            return here().filter(place -> place.isAfter(earlier)).orElse(this);
         }
 
         boolean isAfter(Place other) {
@@ -78,8 +99,7 @@ final class LastLetters {
 
     LastLetters(Walnut walnut, String group, List<LogDetails> logs, BiPredicate<DeadLetter, StoredRecord> counts) {
         this.counts = counts;
-        // The logs are read one after the other, so a letter may have been passed before an earlier, incomplete one was
-        // known.
+        // A letter in one log may have been read before an earlier, incomplete one in another.
         if (readAll(walnut, group, logs) > 1 && !lastByOffset.isEmpty()) {
             var _ = readAll(walnut, group, logs);
         }
@@ -169,7 +189,8 @@ final class LastLetters {
                 .filter(place -> place.isAfter(own))
                 .or(() -> Optional.ofNullable(atOffset(letter).get(letter.log()))
                         .filter(place -> !place.complete && place.isAfter(own))
-                        .filter(_ -> !letter.complete() || recordExists.getAsBoolean()));
+                        .filter(_ -> !letter.complete() || recordExists.getAsBoolean()))
+                .map(place -> place.inPlaceOf(own));
     }
 
     /** Returns the later letters that name other logs, sorted by those, with the same offset, and the same content unless one is incomplete. */
@@ -180,6 +201,7 @@ final class LastLetters {
         equalLetters(letter, stored).forEach((origin, place) -> later.merge(origin, place, Place::lastOf));
         later.remove(letter.log());
         later.values().removeIf(place -> !place.isAfter(own));
+        later.replaceAll((_, place) -> place.inPlaceOf(own));
         return later;
     }
 

@@ -78,8 +78,7 @@ final class TargetHistories {
             }
             return Optional.of(history.version);
         } catch (NotComparableException e) {
-            // Not an error of one letter, because an option that skips letters must not pass over those that may be
-            // new.
+            // Not an error of one letter, because no option must skip those that may be new.
             throw new BadInputException("cannot tell whether the record of " + letter + ", with the key "
                     + Printable.quoted(new String(record.key().orElseThrow(), UTF_8))
                     + ", is already in the histories of '" + target.name() + "', because " + e.getMessage()

@@ -163,6 +163,27 @@ class DeadLettersTest {
         assertThat(ports.cli(replay).path("replayed").asInt()).isZero();
     }
 
+    @Test
+    void aRecordAboveTheLimitsNeedsADecisionToGetIntoAHistory() throws Exception {
+        var topic = new NewTopic("oversized", 1, (short) 1).configs(Map.of("max.message.bytes", "6000000"));
+        ports.kafka.createTopics(List.of(topic)).all().get();
+        try (var producer = new KafkaProducer<>(
+                Map.<String, Object>of(
+                        "bootstrap.servers", ports.members.addresses("kafka"), "max.request.size", 6_000_000),
+                new StringSerializer(),
+                new StringSerializer())) {
+            producer.send(new ProducerRecord<>("oversized", "k", "x".repeat(2_000_000)))
+                    .get();
+        }
+        failAll(Consumer.WORKER, "oversized");
+        walnut.createLog("oversized.store", LogSettings.KEEP_ALL.withIndexKeys(true));
+
+        String replay = "group replay g oversized.dead --to oversized.store";
+        assertThat(ports.run("", replay + " --skip").err()).contains("above the limits of the cluster", "--force");
+        ports.cli(replay + " --force");
+        assertThat(walnut.describe("oversized.store").endOffset()).isOne();
+    }
+
     private static List<org.apache.kafka.common.header.Header> headers(int count, byte @Nullable [] value) {
         return Collections.nCopies(count, new RecordHeader("h", value));
     }

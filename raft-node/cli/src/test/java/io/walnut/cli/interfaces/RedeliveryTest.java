@@ -842,6 +842,23 @@ class RedeliveryTest {
                 .contains("cannot replay the letter at offset 0", "--prefer-usable");
     }
 
+    @Test
+    void aLetterInAnotherDeadLetterLogDoesNotHideARepeatInThisOne(@TempDir Path backups) throws Exception {
+        JobQueue queue = queueWithTimer("thrice", "poison");
+        ports.cli("", "backup create " + backups);
+        rejectOne(queue, "thrice.dead");
+        rejectInCopy("thrice", backups);
+        awaitLaterTime();
+        JobQueue copy = walnut.queue("thrice.copy", "thrice");
+        copy.create(QueueSettings.DEFAULTS.withDeadLetterLog("thrice.other"));
+        ports.cli("", "group seek thrice 0 --log thrice.copy");
+        rejectOne(copy, "thrice.other");
+
+        walnut.createLog("thrice.retries");
+        String replay = "group replay thrice thrice.dead --to thrice.retries --even-if-processed --prefer-usable";
+        assertThat(ports.run("", replay).err()).contains("cannot replay the letter at offset 0", "repeated-elsewhere");
+    }
+
     /** Gives the job of {@link #queueWithTimer} a second letter, from {@code NAME.copy}. */
     private void rejectInCopy(String name, Path backups) throws Exception {
         ports.cli("", "backup restore-log " + backups + " " + name + " --as " + name + ".copy");
