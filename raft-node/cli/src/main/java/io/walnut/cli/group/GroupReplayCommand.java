@@ -41,7 +41,7 @@ final class GroupReplayCommand extends LetterCommand {
             "That decides for all such letters, unless --before-time limits them, and includes --skip; with --dry-run, it lists the letters that it would skip";
 
     private static final int STEP_BYTES = 256 << 10;
-    private static final int MAX_COMPARISONS = 10;
+    private static final int MAX_COMPARISONS = 100;
 
     @Option(names = "--to", paramLabel = "LOG", description = "Append the records to this log or topic instead.")
     @Nullable
@@ -56,7 +56,9 @@ final class GroupReplayCommand extends LetterCommand {
 
     private long unchecked;
     private long doubtful;
+    private long identical;
     private boolean tooManyLetters;
+    private boolean unconditional;
 
     /**
      * A record to replay.
@@ -100,6 +102,13 @@ final class GroupReplayCommand extends LetterCommand {
         }
         if (tooManyLetters) {
             warn("there are too many letters to compare, so a record that has failed twice may be appended twice");
+        }
+        if (identical > 0) {
+            warn("records that are identical to earlier ones of this run, and count as further events: " + identical);
+        }
+        if (unconditional) {
+            warn(
+                    "until the upgrade to 0.6.0 is finalized, a replay does not notice another one that writes to the same histories meanwhile");
         }
         if (unchecked > 0) {
             warn("letters that could not be compared with their records, which are gone or not readable: " + unchecked);
@@ -173,6 +182,9 @@ final class GroupReplayCommand extends LetterCommand {
                 checkUnknownMoves();
             }
             requireNoLaterLookalike(letter, stored);
+            if (comparedLog(original).isPresent() && !histories.isFirstOfItsKind(original.record)) {
+                checkIdentical();
+            }
             if (pending.size() == STEP_RECORDS || pendingBytes + original.sizeBytes() > STEP_BYTES) {
                 flush(stored.offset());
             }
@@ -198,6 +210,14 @@ final class GroupReplayCommand extends LetterCommand {
             } else if (!evenIfProcessed) {
                 doubtful++;
             }
+        }
+
+        /** Two records of a log for retries may be copies of one event. As for unknown moves, a person must decide. */
+        private void checkIdentical() throws BadLetterException {
+            if (terminal.interactive()) {
+                throw mayBeInHistory("an earlier letter of this run has an identical record", "it is another event");
+            }
+            identical++;
         }
 
         /** The letter's log may have been undeleted or restored as the target, or as another log of the group. */
@@ -313,12 +333,10 @@ final class GroupReplayCommand extends LetterCommand {
         private void requireNoSuspectedRepeat(
                 DeadLetter letter, StoredRecord stored, Record record, HistoryScopes.Scope scope)
                 throws BadInputException, BadLetterException {
-            if (scope.kind() == HistoryScopes.Kind.NUMBERED
-                    && scope.logs().stream()
-                            .anyMatch(log ->
-                                    log.equals(letter.log()) || related.mayHaveHeld(log, letter, stored, record))) {
+            if (mayBeInCommonHistory(letter, stored, record, scope)) {
                 throw mayBeInHistory(
-                        "the numbered logs of '" + scope.name() + "' may have had that record",
+                        "the numbered logs of '"
+                                + HistoryScopes.commonName(scope.logs().getFirst()) + "' may have had that record",
                         "nobody reads their histories through that name");
             }
             if (histories
@@ -335,6 +353,19 @@ final class GroupReplayCommand extends LetterCommand {
                                 + "' keeps the history of its keys, and may have had that record, which is trimmed or not readable there",
                         "that log is neither the letter's, nor a copy or the original of it");
             }
+        }
+
+        private boolean mayBeInCommonHistory(
+                DeadLetter letter, StoredRecord stored, Record record, HistoryScopes.Scope scope) {
+            return switch (scope.kind()) {
+                case NUMBERED ->
+                    scope.logs().stream()
+                            .anyMatch(log ->
+                                    log.equals(letter.log()) || related.mayHaveHeld(log, letter, stored, record));
+                case HIDDEN_NUMBERED ->
+                    HistoryScopes.commonName(scope.name()).equals(HistoryScopes.commonName(letter.log()));
+                case SINGLE, TOPIC, HIDDEN -> false;
+            };
         }
 
         private static BadLetterException mayBeInHistory(String doubt, String condition) {
@@ -402,23 +433,30 @@ final class GroupReplayCommand extends LetterCommand {
             List<Original> records = List.copyOf(pending);
             pending.clear();
             pendingBytes = 0;
+            if (!records.isEmpty()) {
+                appendOrHalve(records, next);
+            }
+        }
+
+        /** The fewer keys a step has, the less likely is a write to one of them between the comparison and the append. */
+        private void appendOrHalve(List<Original> records, long next) throws IOException {
             if (records.size() == 1) {
                 appendAlone(records.getFirst(), next);
-            } else if (!records.isEmpty()) {
-                try {
-                    append(records, next);
-                } catch (WalnutException.RecordTooLarge e) {
-                    for (Original each : records) {
-                        appendAlone(each, each.letterOffset + 1);
-                    }
-                }
+                return;
+            }
+            try {
+                append(records, next);
+            } catch (WalnutException.RecordTooLarge | WalnutException.KeyMismatch e) {
+                int half = records.size() / 2;
+                appendOrHalve(records.subList(0, half), records.get(half).letterOffset);
+                appendOrHalve(records.subList(half, records.size()), next);
             }
         }
 
         private void appendAlone(Original original, long next) throws IOException {
             try {
                 try {
-                    append(List.of(original), next);
+                    appendDespiteWriters(original, next);
                 } catch (WalnutException.RecordTooLarge e) {
                     requireNoCondition(original);
                     List<LogAppend> appends = split(List.of(original));
@@ -435,6 +473,21 @@ final class GroupReplayCommand extends LetterCommand {
                 }
             } catch (WalnutException.RecordTooLarge | WalnutException.OffsetTrimmed e) {
                 skip(original.letterOffset, e);
+            }
+        }
+
+        private void appendDespiteWriters(Original original, long next) throws BadInputException {
+            for (int attempt = 1; ; attempt++) {
+                try {
+                    append(List.of(original), next);
+                    return;
+                } catch (WalnutException.KeyMismatch e) {
+                    if (attempt == MAX_COMPARISONS) {
+                        throw new BadInputException(
+                                "the history in '" + to + "' for " + describe(original.letterOffset)
+                                        + " changes faster than it can be compared; run the command again while the writers of that key pause");
+                    }
+                }
             }
         }
 
@@ -457,7 +510,7 @@ final class GroupReplayCommand extends LetterCommand {
         private void append(List<Original> records, long next) throws BadInputException {
             List<LogAppend> appends = split(records);
             List<Record> contents = records.stream().map(Original::record).toList();
-            for (int attempt = 1; !dryRun; attempt++) {
+            if (!dryRun) {
                 String[] versions = comparedVersions(records);
                 try {
                     List<Appended> _ = walnut.appendAll(
@@ -465,16 +518,11 @@ final class GroupReplayCommand extends LetterCommand {
                                     ? appends
                                     : List.of(new LogAppend(to, AppendCondition.keyUnchanged(versions), contents)),
                             move(next));
-                    contents.forEach(histories::appended);
-                    break;
                 } catch (WalnutException.KeyMismatch e) {
-                    if (attempt == MAX_COMPARISONS) {
-                        throw new BadInputException(
-                                "the histories in '" + to
-                                        + "' change faster than they can be compared; run the command again while their writers pause");
-                    }
                     contents.forEach(histories::mayHaveChanged);
+                    throw e;
                 }
+                contents.forEach(histories::appended);
             }
             advance(next, records.size(), sizes(appends));
         }
@@ -493,9 +541,8 @@ final class GroupReplayCommand extends LetterCommand {
                     versions.putIfAbsent(ByteBuffer.wrap(each.record.key().orElseThrow()), version);
                 }
             }
-            return versions.values().stream()
-                    .filter(version -> !version.isEmpty())
-                    .toArray(String[]::new);
+            unconditional |= versions.values().removeIf(String::isEmpty);
+            return versions.values().toArray(String[]::new);
         }
 
         private List<LogAppend> split(List<Original> records) {

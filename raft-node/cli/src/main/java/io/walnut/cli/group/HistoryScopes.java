@@ -24,6 +24,8 @@ final class HistoryScopes {
         SINGLE,
         /** Separate logs, whose histories can also be read together through their common name. */
         NUMBERED,
+        /** A separate log whose common name the operator may not describe. */
+        HIDDEN_NUMBERED,
         TOPIC,
         /** A topic that the operator may not describe. A node of 0.5.0 does not say whether such a name is that of a topic. */
         HIDDEN
@@ -71,9 +73,9 @@ final class HistoryScopes {
         return switch (common.kind) {
             case HIDDEN ->
                 isKnownToBeSeparate(log)
-                        ? single(log)
+                        ? new Scope(log, Kind.HIDDEN_NUMBERED, List.of(log), Optional.empty())
                         : new Scope(common.name, Kind.HIDDEN, List.of(log), Optional.empty());
-            case SINGLE -> single(log);
+            case SINGLE, HIDDEN_NUMBERED -> single(log);
             case NUMBERED, TOPIC -> number < common.logs.size() ? common : single(log);
         };
     }

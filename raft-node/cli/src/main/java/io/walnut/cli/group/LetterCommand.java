@@ -152,7 +152,7 @@ abstract class LetterCommand extends ClientCommand {
         if (superseded > 0) {
             warn(superseded + " letters are left out, because their records have failed again and have later letters");
         }
-        if (done == 0 && otherGroup != null) {
+        if (done + skipped + superseded == 0 && otherGroup != null) {
             warn("there are no new letters of '" + Printable.of(group) + "', but some of '" + Printable.of(otherGroup)
                     + "'");
         }
@@ -241,7 +241,7 @@ abstract class LetterCommand extends ClientCommand {
                     throw new BadLetterException(
                             doubt.text(),
                             isUnusable
-                                    ? "unless that one has delivered the record or will, add --prefer-usable, and skip it when its turn comes"
+                                    ? "if that one has not delivered the record, and you will not use it in another run, add --prefer-usable"
                                     : "if they stand for different records, add --even-if-repeated. That decides for all letters that look like later ones, "
                                             + "whichever log those name, unless --before-time or --skip-reason limits them",
                             doubt.reason());

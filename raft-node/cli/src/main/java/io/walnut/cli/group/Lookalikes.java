@@ -35,12 +35,9 @@ final class Lookalikes {
 
     /** Returns whether the record of a letter may have failed again, without this being certain from a later letter. */
     boolean mayExist(DeadLetter letter, StoredRecord stored) {
-        return hasKnownCause(letter, stored) || moves.mayHaveUnknownMove(letter, stored);
-    }
-
-    private boolean hasKnownCause(DeadLetter letter, StoredRecord stored) {
         return moves.mayHaveLetterUnderOtherName(letter, stored)
-                || moves.mayHaveLetterUnderUnreliableName(letter, stored);
+                || moves.mayHaveLetterUnderUnreliableName(letter, stored)
+                || moves.mayHaveUnknownMove(letter, stored);
     }
 
     /**
@@ -65,9 +62,7 @@ final class Lookalikes {
         if (!usable.isEmpty()) {
             doubts.add(new Doubt(SkipReasons.REPEATED_ELSEWHERE, fromOtherLogs(letter, usable)));
         }
-        // If only the age of the letter casts doubt, and this run cannot use both, it has the effect of earlier
-        // releases.
-        if (doubts.isEmpty() && (sameName.isPresent() || !others.isEmpty()) && hasKnownCause(letter, stored)) {
+        if (doubts.isEmpty() && (sameName.isPresent() || !others.isEmpty())) {
             doubts.add(new Doubt(
                     SkipReasons.REPEATED_UNUSABLE,
                     sameName.map(Lookalikes::underSameName).orElseGet(() -> fromOtherLogs(letter, others))

@@ -36,8 +36,11 @@ final class TargetHistories {
 
     /** What is known of the history of one key. */
     private static final class History {
-        /** Without the records of this run, whose letters are known to be different ones. */
+        /** Without the records of this run. */
         final Set<HashCode> contents = new HashSet<>();
+
+        /** What this run has appended, or is about to. */
+        final Set<HashCode> own = new HashSet<>();
 
         /** What this run has appended since the last read. */
         final Multiset<HashCode> unreadOwn = HashMultiset.create();
@@ -51,7 +54,8 @@ final class TargetHistories {
     private final Cache<ByteBuffer, History> byKey = CacheBuilder.newBuilder()
             .concurrencyLevel(1)
             .maximumWeight(MAX_CACHED)
-            .<ByteBuffer, History>weigher((key, history) -> 4 + key.remaining() / 64 + history.contents.size())
+            .<ByteBuffer, History>weigher(
+                    (key, history) -> 4 + key.remaining() / 64 + history.contents.size() + history.own.size())
             .build();
 
     TargetHistories(Walnut walnut) {
@@ -84,6 +88,11 @@ final class TargetHistories {
                     + ", is already in the histories of '" + target.name() + "', because " + e.getMessage()
                     + ", or add --force if none of the records is there. " + GroupReplayCommand.FORCE_WARNING);
         }
+    }
+
+    /** Notes that this run is to append a record that it has just compared, and returns false if it has had an identical one. */
+    boolean isFirstOfItsKind(Record record) {
+        return cached(record).map(history -> history.own.add(content(record))).orElse(true);
     }
 
     /** Notes that this run has appended a record. */

@@ -46,6 +46,7 @@ class ReplayPermissionsTest {
                 - {who: "client:user", logs: ledger, verbs: [append]}
                 - {who: "client:user", logs: "journal/1", verbs: [read, append]}
                 - {who: "client:user", logs: "account/7", verbs: [read, append]}
+                - {who: "client:user", logs: "account/8", verbs: [read, append]}
                 tokens:
                 - {who: "admin:root", sha256: "%s"}
                 - {who: "client:user", sha256: "%s"}
@@ -194,6 +195,19 @@ class ReplayPermissionsTest {
 
         user.command(replay + " --force");
         assertThat(end("ledger")).isEqualTo(2);
+    }
+
+    @Test
+    void numberedLogsNeedADecisionAlsoIfTheirCommonNameIsHidden() throws Exception {
+        admin.java.createLog("account/8", LogSettings.KEEP_ALL.withIndexKeys(true));
+        admin.java.createLog("narrow-accounts");
+        admin.java.append(
+                "narrow-accounts", forgedLetter(Record.of(new byte[1], new byte[1]), "account/6", "accounts"));
+
+        String replay = "group replay accounts narrow-accounts --to account/8";
+        assertThatThrownBy(() -> user.command(replay)).hasMessageContaining("the numbered logs of 'account'");
+        user.command(replay + " --force");
+        assertThat(end("account/8")).isOne();
     }
 
     @Test

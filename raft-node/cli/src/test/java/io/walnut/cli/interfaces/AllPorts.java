@@ -78,12 +78,16 @@ final class AllPorts implements AutoCloseable {
 
     /** Runs a command, whose words are separated by spaces. */
     Run run(String input, String command) {
+        return run(input, command, false);
+    }
+
+    Run run(String input, String command, boolean atTerminal) {
         var out = new ByteArrayOutputStream();
         var err = new ByteArrayOutputStream();
         var errors = new PrintStream(err, true, UTF_8);
         String[] arguments = command.split(" ", -1);
         var terminal = new Terminal(
-                new ByteArrayInputStream(input.getBytes(UTF_8)), out, errors, false, (_, _) -> members.client());
+                new ByteArrayInputStream(input.getBytes(UTF_8)), out, errors, atTerminal, (_, _) -> members.client());
         int code = WalnutCli.commandLineFor(terminal, arguments)
                 .setErr(new PrintWriter(errors, true, UTF_8))
                 .execute(arguments);

@@ -95,6 +95,8 @@ class LettersBeforeUpgradeTest {
             failUntil(walnut, "notes", 3);
             walnut.delete("notes");
             assertThat(run(golden, false, "group replay g dead --skip --dry-run"))
+                    .contains("cannot replay", "repeated-unusable");
+            assertThat(run(golden, false, "group replay g dead --skip --dry-run --prefer-usable"))
                     .contains("mails=1");
         }
     }

@@ -35,6 +35,7 @@ import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
@@ -751,13 +752,46 @@ class RedeliveryTest {
     }
 
     @Test
-    void identicalEventsOfOneRunAreAllReplayed() throws Exception {
+    void aPersonDecidesAboutIdenticalEventsOfOneRunAndAScriptIsWarned() throws Exception {
         String[] events = Collections.nCopies(250, "clicked").toArray(String[]::new);
         create("echo", LogSettings.KEEP_ALL, events);
         failAll("echo");
         walnut.createLog("echo.store", LogSettings.KEEP_ALL.withIndexKeys(true));
-        ports.cli("", "group replay echo echo.dead --to echo.store");
+        String replay = "group replay echo echo.dead --to echo.store";
+        assertThat(ports.run("", replay + " --dry-run", true).err())
+                .contains("cannot replay the letter at offset 1", "--force");
+        assertThat(ports.run("", replay).err()).contains("count as further events: 249");
         assertThat(values("echo.store")).containsExactly(events);
+    }
+
+    @Test
+    void aReplayGetsPastAWriterOfTheSameKeys() throws Exception {
+        walnut.partitioned("busy").create(3, LogSettings.KEEP_ALL.withIndexKeys(true));
+        walnut.createLog("busy.inbox");
+        List<Record> events = IntStream.range(0, 100)
+                .mapToObj(number -> Record.of(new byte[] {(byte) number}, new byte[1]))
+                .toList();
+        walnut.append("busy.inbox", events.toArray(Record[]::new));
+        failAll("busy.inbox");
+
+        var done = new AtomicBoolean();
+        try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+            Future<Integer> writes = threads.submit(() -> {
+                int count = 0;
+                while (!done.get()) {
+                    walnut.append("busy", Record.of(new byte[] {(byte) (count++ % events.size())}, new byte[2]));
+                }
+                return count;
+            });
+            try {
+                ports.cli("", "group replay busy.inbox busy.inbox.dead --to busy");
+            } finally {
+                done.set(true);
+            }
+            int others = writes.get();
+            assertThat(walnut.partitioned("busy").describe().topic().recordCount())
+                    .isEqualTo(events.size() + others);
+        }
     }
 
     @ParameterizedTest
