@@ -38,7 +38,7 @@ import picocli.CommandLine.Option;
         })
 final class GroupReplayCommand extends LetterCommand {
     static final String FORCE_WARNING =
-            "That decides for all such letters, unless --before-time limits them, and includes --skip; with --dry-run, it lists the letters that it would skip";
+            "With --force, no record of the run is compared with its history, so limit the run with --before-time. It includes --skip; with --dry-run, it lists the letters that it would skip";
 
     private static final int STEP_BYTES = 256 << 10;
     private static final int MAX_COMPARISONS = 100;
@@ -93,9 +93,16 @@ final class GroupReplayCommand extends LetterCommand {
         var scopes = new HistoryScopes(walnut);
         var histories = new TargetHistories(walnut);
         var origins = new LetterOrigins(walnut, group, letters, named);
-        run(logs.stream()
-                .map(log -> new LogReplay(walnut, origins, scopes, histories, log, target))
-                .toList());
+        try {
+            run(logs.stream()
+                    .map(log -> new LogReplay(walnut, origins, scopes, histories, log, target))
+                    .toList());
+        } finally {
+            warnOfDoubts(); // another run does not return to these letters
+        }
+    }
+
+    private void warnOfDoubts() {
         if (doubtful > 0) {
             warn("letters from before the upgrade to 0.6.0 was finalized, which could not be checked for a later seek: "
                     + doubtful);
@@ -214,7 +221,7 @@ final class GroupReplayCommand extends LetterCommand {
 
         /** Two records of a log for retries may be copies of one event. As for unknown moves, a person must decide. */
         private void checkIdentical() throws BadLetterException {
-            if (terminal.interactive()) {
+            if (terminal.interactive() || skippedReasons.contains(SkipReasons.MAYBE_IN_HISTORY)) {
                 throw mayBeInHistory("an earlier letter of this run has an identical record", "it is another event");
             }
             identical++;

@@ -1,5 +1,7 @@
 package io.walnut.cli.group;
 
+import com.google.common.collect.Interner;
+import com.google.common.collect.Interners;
 import com.google.common.hash.HashCode;
 import com.google.common.hash.Hasher;
 import com.google.common.hash.Hashing;
@@ -18,11 +20,9 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.function.BiPredicate;
-import java.util.function.BooleanSupplier;
+import java.util.function.BinaryOperator;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -39,61 +39,28 @@ final class LastLetters {
     /** Sorts before every name, so that the copy of a letter in another log does not count as a later one. */
     private static final String OTHER_LOG = "";
 
-    /** For each offset and content: the last letter that names each log. */
-    private final Map<HashCode, Map<String, Place>> last = new HashMap<>();
+    /** For each offset and content: the last letter of each kind. */
+    private final Map<HashCode, Map<Kind, Place>> last = new HashMap<>();
 
-    /** For each offset that an incomplete letter names, whose content cannot be compared: the last letter that names each log. */
-    private final Map<Long, Map<String, Place>> lastByOffset = new HashMap<>();
+    /** The same for each offset that an incomplete letter names, whose content cannot be compared. */
+    private final Map<Long, Map<Kind, Place>> lastByOffset = new HashMap<>();
 
+    private final Interner<Kind> kinds = Interners.newStrongInterner();
     private final BiPredicate<DeadLetter, StoredRecord> counts;
     private int records;
 
     /**
-     * Where a letter is.
+     * What decides whether a command can use a letter, apart from its offset and content.
      *
-     * @param complete false if it is incomplete, or has taken the place of an incomplete one
-     * @param lastHere for a letter in another log: the last of those whose place it has taken in the logs that the command goes through
+     * @param origin the log that it names
+     * @param isInOtherLog whether it is in a dead-letter log of the group that the command does not go through
      */
-    record Place(
-            long timeMs,
-            String log,
-            long offset,
-            boolean complete,
-            @Nullable Place lastHere) {
-        Place(String log, DeadLetter letter, StoredRecord stored) {
-            this(stored.timestamp().toEpochMilli(), log, stored.offset(), letter.complete(), null);
-        }
+    record Kind(String origin, boolean complete, boolean isInOtherLog) {}
 
-        static Place lastOf(Place one, Place other) {
-            Place last = one.isAfter(other) ? one : other;
-            Place lastHere = last.isInOtherLog()
-                    ? Stream.concat(one.here().stream(), other.here().stream())
-                            .max(BY_TIME)
-                            .orElse(null)
-                    : null;
-            return new Place(last.timeMs, last.log, last.offset, one.complete && other.complete, lastHere);
-        }
-
-        private Optional<Place> here() {
-            return Optional.ofNullable(isInOtherLog() ? lastHere : this);
-        }
-
-        /** Returns the letter to consider in place of an earlier one. One that the command will come to has precedence. */
-        private Place inPlaceOf(Place earlier) {
-            return here().filter(place -> place.isAfter(earlier)).orElse(this);
-        }
-
-        boolean isAfter(Place other) {
-            return BY_TIME.compare(this, other) > 0;
-        }
-
-        /** Returns whether it is in a dead-letter log of the group that the command does not go through. */
-        boolean isInOtherLog() {
-            return log.equals(OTHER_LOG);
-        }
-
+    /** Where a letter is. */
+    record Place(long timeMs, String log, long offset, Kind kind) {
         String text() {
-            return "offset " + offset + " of " + (isInOtherLog() ? "another dead-letter log" : "'" + log + "'");
+            return "offset " + offset + " of " + (kind.isInOtherLog ? "another dead-letter log" : "'" + log + "'");
         }
     }
 
@@ -152,24 +119,28 @@ final class LastLetters {
             return; // the command reports it when it gets there
         }
         if (letter.group().equals(group) && counts.test(letter, stored)) {
-            var place = new Place(log, letter, stored);
-            String origin = letter.log().intern();
-            last.compute(content(letter, stored), (_, known) -> with(known, origin, place));
+            Place place = place(log, letter, stored);
+            last.compute(content(letter, stored), (_, known) -> with(known, place));
             if (!letter.complete() || lastByOffset.containsKey(letter.offset())) {
-                lastByOffset.compute(letter.offset(), (_, known) -> with(known, origin, place));
+                lastByOffset.compute(letter.offset(), (_, known) -> with(known, place));
             }
         }
     }
 
+    private Place place(String log, DeadLetter letter, StoredRecord stored) {
+        var kind = new Kind(letter.log(), letter.complete(), log.equals(OTHER_LOG));
+        return new Place(stored.timestamp().toEpochMilli(), log, stored.offset(), kinds.intern(kind));
+    }
+
     /** Most contents have a single letter, for which an immutable map is several times smaller. */
-    private Map<String, Place> with(@Nullable Map<String, Place> known, String origin, Place place) {
+    private Map<Kind, Place> with(@Nullable Map<Kind, Place> known, Place place) {
         if (known == null) {
             records++;
-            return Map.of(origin, place);
+            return Map.of(place.kind, place);
         }
-        Map<String, Place> all = known.size() == 1 ? new HashMap<>(known) : known;
-        records += all.containsKey(origin) ? 0 : 1;
-        all.merge(origin, place, Place::lastOf);
+        Map<Kind, Place> all = known.size() == 1 ? new HashMap<>(known) : known;
+        records += all.containsKey(place.kind) ? 0 : 1;
+        all.merge(place.kind, place, BinaryOperator.maxBy(BY_TIME));
         return all;
     }
 
@@ -178,39 +149,16 @@ final class LastLetters {
         return records <= MAX_RECORDS;
     }
 
-    /**
-     * Returns the last letter of a letter's record, unless that is this one.
-     *
-     * @param recordExists whether the record is still in its log. Otherwise an incomplete letter cannot replace a complete one
-     */
-    Optional<Place> later(DeadLetter letter, String log, StoredRecord stored, BooleanSupplier recordExists) {
-        var own = new Place(log, letter, stored);
-        return Optional.ofNullable(equalLetters(letter, stored).get(letter.log()))
-                .filter(place -> place.isAfter(own))
-                .or(() -> Optional.ofNullable(atOffset(letter).get(letter.log()))
-                        .filter(place -> !place.complete && place.isAfter(own))
-                        .filter(_ -> !letter.complete() || recordExists.getAsBoolean()))
-                .map(place -> place.inPlaceOf(own));
-    }
-
-    /** Returns the later letters that name other logs, sorted by those, with the same offset, and the same content unless one is incomplete. */
-    Map<String, Place> laterFromOtherLogs(DeadLetter letter, String log, StoredRecord stored) {
-        var own = new Place(log, letter, stored);
-        Map<String, Place> later = new TreeMap<>(atOffset(letter));
-        later.values().removeIf(place -> place.complete && letter.complete());
-        equalLetters(letter, stored).forEach((origin, place) -> later.merge(origin, place, Place::lastOf));
-        later.remove(letter.log());
-        later.values().removeIf(place -> !place.isAfter(own));
-        later.replaceAll((_, place) -> place.inPlaceOf(own));
-        return later;
-    }
-
-    private Map<String, Place> equalLetters(DeadLetter letter, StoredRecord stored) {
-        return last.getOrDefault(content(letter, stored), Map.of());
-    }
-
-    private Map<String, Place> atOffset(DeadLetter letter) {
-        return lastByOffset.getOrDefault(letter.offset(), Map.of());
+    /** Returns the last later letter of each kind that has the same offset, and the same content unless one of the two is incomplete. */
+    List<Place> later(DeadLetter letter, String log, StoredRecord stored) {
+        Place own = place(log, letter, stored);
+        Stream<Place> equal = last.getOrDefault(content(letter, stored), Map.of()).values().stream();
+        Stream<Place> otherForm = lastByOffset.getOrDefault(letter.offset(), Map.of()).values().stream()
+                .filter(place -> place.kind.complete != letter.complete());
+        return Stream.concat(equal, otherForm)
+                .filter(place -> BY_TIME.compare(place, own) > 0)
+                .sorted(BY_TIME)
+                .toList();
     }
 
     /** The offset is not enough, because a letter that does not match its record must not take the place of one that does. */

@@ -24,9 +24,9 @@ import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -215,14 +215,14 @@ abstract class LetterCommand extends ClientCommand {
         /** Returns whether a later letter stands for the same record, so that this one is to be left out. */
         final boolean isSuperseded(DeadLetter letter, StoredRecord stored, BooleanSupplier recordExists)
                 throws BadInputException {
-            return countIfSuperseded(later(letter, stored, recordExists).isPresent());
+            return countIfSuperseded(
+                    replacements(letter, stored, recordExists).findAny().isPresent());
         }
 
         /** Like {@link #isSuperseded}, for a letter whose log has had its name only up to a time. */
         final boolean isSupersededBefore(Instant end, DeadLetter letter, StoredRecord stored) throws BadInputException {
-            return countIfSuperseded(later(letter, stored, () -> false)
-                    .filter(later -> later.timeMs() <= end.toEpochMilli())
-                    .isPresent());
+            return countIfSuperseded(
+                    replacements(letter, stored, () -> false).anyMatch(later -> later.timeMs() <= end.toEpochMilli()));
         }
 
         /** Throws if a later letter may or may not stand for the same record, unless the operator has decided. */
@@ -231,11 +231,7 @@ abstract class LetterCommand extends ClientCommand {
             if ((evenIfRepeated && skippedReasons.isEmpty()) || !lookalikes.mayExist(letter, stored)) {
                 return;
             }
-            for (Lookalikes.Doubt doubt : lookalikes.doubts(
-                    letter,
-                    stored,
-                    later(letter, stored, () -> true),
-                    lastLetters().laterFromOtherLogs(letter, name, stored))) {
+            for (Lookalikes.Doubt doubt : lookalikes.doubts(letter, stored, later(letter, stored))) {
                 boolean isUnusable = doubt.reason().equals(SkipReasons.REPEATED_UNUSABLE);
                 if (skippedReasons.contains(doubt.reason()) || !(evenIfRepeated || (isUnusable && preferUsable))) {
                     throw new BadLetterException(
@@ -258,10 +254,19 @@ abstract class LetterCommand extends ClientCommand {
             }
         }
 
-        private Optional<LastLetters.Place> later(DeadLetter letter, StoredRecord stored, BooleanSupplier recordExists)
-                throws BadInputException {
-            Optional<LastLetters.Place> later = lastLetters().later(letter, name, stored, recordExists);
-            if (later.isEmpty() && !lastLetters().isComplete() && !evenIfRepeated) {
+        /** An incomplete letter can replace a complete one only while the record is in its log. */
+        private Stream<LastLetters.Place> replacements(
+                DeadLetter letter, StoredRecord stored, BooleanSupplier recordExists) throws BadInputException {
+            return later(letter, stored).stream()
+                    .filter(later -> later.kind().origin().equals(letter.log()))
+                    .filter(later -> later.kind().complete() || !letter.complete() || recordExists.getAsBoolean());
+        }
+
+        private List<LastLetters.Place> later(DeadLetter letter, StoredRecord stored) throws BadInputException {
+            List<LastLetters.Place> later = lastLetters().later(letter, name, stored);
+            if (!lastLetters().isComplete()
+                    && !evenIfRepeated
+                    && later.stream().noneMatch(place -> place.kind().origin().equals(letter.log()))) {
                 checkUncompared(letter, stored);
             }
             return later;

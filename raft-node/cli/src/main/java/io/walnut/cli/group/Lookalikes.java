@@ -7,7 +7,6 @@ import io.walnut.client.Record;
 import io.walnut.client.StoredRecord;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.function.Predicate;
 
@@ -40,33 +39,29 @@ final class Lookalikes {
                 || moves.mayHaveUnknownMove(letter, stored);
     }
 
-    /**
-     * Returns the doubts about a letter.
-     *
-     * @param sameName the last of its lookalikes that name its log
-     * @param otherNames the last one for each other log
-     */
-    List<Doubt> doubts(
-            DeadLetter letter, StoredRecord stored, Optional<Place> sameName, Map<String, Place> otherNames) {
+    /** Returns the doubts about a letter, given the {@linkplain LastLetters#later later ones}. */
+    List<Doubt> doubts(DeadLetter letter, StoredRecord stored, List<Place> later) {
+        List<Place> sameName = later.stream()
+                .filter(place -> place.kind().origin().equals(letter.log()))
+                .toList();
+        List<Place> others = later.stream()
+                .filter(place -> !place.kind().origin().equals(letter.log())
+                        && mayShareRecords(place.kind().origin(), letter, stored)
+                        && mayHaveSameContent(letter, stored, place))
+                .toList();
         List<Doubt> doubts = new ArrayList<>();
-        sameName.filter(this::isUsable)
-                .ifPresent(later -> doubts.add(new Doubt(SkipReasons.REPEATED, underSameName(later))));
-        List<Map.Entry<String, Place>> others = otherNames.entrySet().stream()
-                .filter(each -> mayShareRecords(each.getKey(), letter, stored)
-                        && mayHaveSameContent(letter, stored, each.getKey(), each.getValue()))
-                .toList();
-        List<Map.Entry<String, Place>> usable = others.stream()
-                .filter(each -> isUsable(each.getValue()))
-                .limit(MAX_NAMED_LOGS + 1)
-                .toList();
+        sameName.stream()
+                .filter(this::isUsable)
+                .findFirst()
+                .ifPresent(place -> doubts.add(new Doubt(SkipReasons.REPEATED, underSameName(place))));
+        List<Place> usable =
+                others.stream().filter(this::isUsable).limit(MAX_NAMED_LOGS + 1).toList();
         if (!usable.isEmpty()) {
             doubts.add(new Doubt(SkipReasons.REPEATED_ELSEWHERE, fromOtherLogs(letter, usable)));
         }
-        if (doubts.isEmpty() && (sameName.isPresent() || !others.isEmpty())) {
-            doubts.add(new Doubt(
-                    SkipReasons.REPEATED_UNUSABLE,
-                    sameName.map(Lookalikes::underSameName).orElseGet(() -> fromOtherLogs(letter, others))
-                            + ". This command cannot use the later letter"));
+        if (doubts.isEmpty() && !(sameName.isEmpty() && others.isEmpty())) {
+            String text = sameName.isEmpty() ? fromOtherLogs(letter, others) : underSameName(sameName.getLast());
+            doubts.add(new Doubt(SkipReasons.REPEATED_UNUSABLE, text + ". This command cannot use the later letter"));
         }
         return doubts;
     }
@@ -77,21 +72,21 @@ final class Lookalikes {
     }
 
     /** The content of an incomplete letter is known only while its log has the record. */
-    private boolean mayHaveSameContent(DeadLetter letter, StoredRecord stored, String laterLog, Place later) {
-        if (letter.complete() && later.complete()) {
+    private boolean mayHaveSameContent(DeadLetter letter, StoredRecord stored, Place later) {
+        if (letter.complete() && later.kind().complete()) {
             return true;
         }
         Optional<Record> own = letter.complete()
                 ? Optional.of(DeadLetter.original(stored))
                 : sources.find(letter.log(), letter.offset()).map(StoredRecord::record);
-        Optional<Record> other = later.complete() && !later.isInOtherLog()
+        Optional<Record> other = later.kind().complete() && !later.kind().isInOtherLog()
                 ? sources.find(later.log(), later.offset()).map(DeadLetter::original)
-                : sources.find(laterLog, letter.offset()).map(StoredRecord::record);
+                : sources.find(later.kind().origin(), letter.offset()).map(StoredRecord::record);
         return own.isEmpty() || other.isEmpty() || SourceLogs.isCopy(own.get(), other.get());
     }
 
     private boolean isUsable(Place later) {
-        return !later.isInOtherLog()
+        return !later.kind().isInOtherLog()
                 && sources.find(later.log(), later.offset()).filter(isUsable).isPresent();
     }
 
@@ -100,15 +95,18 @@ final class Lookalikes {
                 + " has the same offset and content, but may be from another log of that name, because of an undelete, a restore or the upgrade to 0.6.0";
     }
 
-    private static String fromOtherLogs(DeadLetter letter, List<Map.Entry<String, Place>> later) {
-        List<String> logs = later.stream().map(Map.Entry::getKey).toList();
+    private static String fromOtherLogs(DeadLetter letter, List<Place> later) {
+        List<String> logs = later.stream()
+                .map(place -> place.kind().origin())
+                .distinct()
+                .sorted()
+                .toList();
         return "its record is from '" + letter.log()
                 + "', and a later letter with the same offset and content is from '"
                 + String.join("', another from '", Iterables.limit(logs, MAX_NAMED_LOGS))
                 + (logs.size() > MAX_NAMED_LOGS ? "', and more are from further logs" : "'")
                 + (letter.complete()
-                                && later.stream()
-                                        .allMatch(each -> each.getValue().complete())
+                                && later.stream().allMatch(each -> each.kind().complete())
                         ? ""
                         : "; an incomplete letter whose record is gone counts as having any content")
                 + "; two letters stand for one record only if one log is a copy of the other, or was renamed";

@@ -760,7 +760,11 @@ class RedeliveryTest {
         String replay = "group replay echo echo.dead --to echo.store";
         assertThat(ports.run("", replay + " --dry-run", true).err())
                 .contains("cannot replay the letter at offset 1", "--force");
-        assertThat(ports.run("", replay).err()).contains("count as further events: 249");
+        assertThat(ports.run("", replay + " --dry-run --skip-reason maybe-in-history")
+                        .err())
+                .contains("would skip the letter at offset 249");
+        walnut.append("echo.dead", record("not a letter"));
+        assertThat(ports.run("", replay).err()).contains("count as further events: 249", "it is not a dead letter");
         assertThat(values("echo.store")).containsExactly(events);
     }
 
@@ -891,6 +895,37 @@ class RedeliveryTest {
         walnut.createLog("thrice.retries");
         String replay = "group replay thrice thrice.dead --to thrice.retries --even-if-processed --prefer-usable";
         assertThat(ports.run("", replay).err()).contains("cannot replay the letter at offset 0", "repeated-elsewhere");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void anUnusableLetterDoesNotHideAUsableOneOfAnotherForm(boolean middleIsComplete) throws Exception {
+        String name = "triple-" + middleIsComplete;
+        create(name, LogSettings.KEEP_ALL, "x".repeat(3_000));
+        for (int number = 0; number < 3; number++) {
+            String letters = name + (number < 2 ? ".dead" : ".other");
+            walnut.createLogIfAbsent(letters);
+            ports.cli(
+                    "",
+                    "log alter " + letters + " --max-record-bytes "
+                            + ((number == 1) == middleIsComplete ? 100_000 : 1_000));
+            walnut.commitCursor(name, name, 0);
+            awaitLaterTime();
+            long expected = walnut.describe(letters).endOffset() + 1;
+            try (Worker _ = worker(name).deadLetters(letters, 1).startForEach((_, _) -> {
+                throw new IOException("a bug");
+            })) {
+                await(() -> walnut.describe(letters).endOffset() == expected);
+            }
+        }
+        walnut.delete(name);
+        ports.cli("", "log undelete " + name);
+
+        String replay = "group replay " + name + " " + name + ".dead --even-if-processed --prefer-usable";
+        assertThat(ports.run("", replay).err())
+                .contains("cannot replay the letter at offset 0", "--skip-reason repeated;");
+        ports.cli("", replay + " --skip-reason repeated");
+        assertThat(walnut.describe(name).endOffset()).isEqualTo(2);
     }
 
     /** Gives the job of {@link #queueWithTimer} a second letter, from {@code NAME.copy}. */
