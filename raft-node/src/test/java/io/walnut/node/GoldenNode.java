@@ -12,15 +12,20 @@ import java.util.Objects;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
 
-/** A node on a directory that the first release wrote, so that its upgrade is not finalized. */
+/** A node on a directory that an earlier release wrote, so that its upgrade is not finalized. */
 public final class GoldenNode {
     private final Path directory;
     private final List<Integer> ports = FreePorts.onLoopback(3);
 
     public GoldenNode(Path directory) throws IOException {
+        this(directory, "0.1.0");
+    }
+
+    /** @param release 0.1.0, or 0.5.0, whose directory has no logs */
+    public GoldenNode(Path directory, String release) throws IOException {
         this.directory = directory;
         try (var zip = new ZipInputStream(
-                Objects.requireNonNull(GoldenNode.class.getResourceAsStream("/golden/node-0.1.0.zip")))) {
+                Objects.requireNonNull(GoldenNode.class.getResourceAsStream("/golden/node-" + release + ".zip")))) {
             for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
                 if (entry.isDirectory()) {
                     Files.createDirectories(directory.resolve(entry.getName()));

@@ -1,5 +1,6 @@
 package io.walnut.cli.group;
 
+import com.google.common.collect.Iterables;
 import io.walnut.cli.group.LetterOrigins.BadLetterException;
 import io.walnut.cli.output.BadInputException;
 import io.walnut.cli.output.Terminal;
@@ -18,6 +19,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -58,7 +60,6 @@ final class GroupReplayCommand extends LetterCommand {
     private long doubtful;
     private long identical;
     private boolean tooManyLetters;
-    private boolean unconditional;
 
     /**
      * A record to replay.
@@ -112,10 +113,6 @@ final class GroupReplayCommand extends LetterCommand {
         }
         if (identical > 0) {
             warn("records that are identical to earlier ones of this run, and count as further events: " + identical);
-        }
-        if (unconditional) {
-            warn(
-                    "until the upgrade to 0.6.0 is finalized, a replay does not notice another one that writes to the same histories meanwhile");
         }
         if (unchecked > 0) {
             warn("letters that could not be compared with their records, which are gone or not readable: " + unchecked);
@@ -445,19 +442,26 @@ final class GroupReplayCommand extends LetterCommand {
             }
         }
 
-        /** The fewer keys a step has, the less likely is a write to one of them between the comparison and the append. */
+        /**
+         * The fewer keys a step has, the less likely is a write to one of them between the comparison and the append. Without versions, a
+         * condition covers only one key.
+         */
         private void appendOrHalve(List<Original> records, long next) throws IOException {
             if (records.size() == 1) {
                 appendAlone(records.getFirst(), next);
                 return;
             }
             try {
-                append(records, next);
+                if (dryRun || !comparedVersions(records).contains(TargetHistories.NO_VERSION)) {
+                    append(records, next);
+                    return;
+                }
             } catch (WalnutException.RecordTooLarge | WalnutException.KeyMismatch e) {
-                int half = records.size() / 2;
-                appendOrHalve(records.subList(0, half), records.get(half).letterOffset);
-                appendOrHalve(records.subList(half, records.size()), next);
+                // Each half may still succeed.
             }
+            int half = records.size() / 2;
+            appendOrHalve(records.subList(0, half), records.get(half).letterOffset);
+            appendOrHalve(records.subList(half, records.size()), next);
         }
 
         private void appendAlone(Original original, long next) throws IOException {
@@ -518,12 +522,12 @@ final class GroupReplayCommand extends LetterCommand {
             List<LogAppend> appends = split(records);
             List<Record> contents = records.stream().map(Original::record).toList();
             if (!dryRun) {
-                String[] versions = comparedVersions(records);
+                Collection<String> versions = comparedVersions(records);
                 try {
                     List<Appended> _ = walnut.appendAll(
-                            to == null || versions.length == 0
+                            to == null || versions.isEmpty()
                                     ? appends
-                                    : List.of(new LogAppend(to, AppendCondition.keyUnchanged(versions), contents)),
+                                    : List.of(new LogAppend(to, condition(versions, contents), contents)),
                             move(next));
                 } catch (WalnutException.KeyMismatch e) {
                     contents.forEach(histories::mayHaveChanged);
@@ -534,7 +538,13 @@ final class GroupReplayCommand extends LetterCommand {
             advance(next, records.size(), sizes(appends));
         }
 
-        private String[] comparedVersions(List<Original> records) throws BadInputException {
+        private AppendCondition condition(Collection<String> versions, List<Record> records) {
+            return versions.contains(TargetHistories.NO_VERSION)
+                    ? histories.offsetCondition(Iterables.getOnlyElement(records))
+                    : AppendCondition.keyUnchanged(versions.toArray(String[]::new));
+        }
+
+        private Collection<String> comparedVersions(List<Original> records) throws BadInputException {
             Map<ByteBuffer, String> versions = new HashMap<>();
             for (Original each : records) {
                 Optional<String> log = comparedLog(each);
@@ -548,8 +558,7 @@ final class GroupReplayCommand extends LetterCommand {
                     versions.putIfAbsent(ByteBuffer.wrap(each.record.key().orElseThrow()), version);
                 }
             }
-            unconditional |= versions.values().removeIf(String::isEmpty);
-            return versions.values().toArray(String[]::new);
+            return versions.values();
         }
 
         private List<LogAppend> split(List<Original> records) {

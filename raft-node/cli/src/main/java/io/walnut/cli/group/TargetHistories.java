@@ -10,6 +10,8 @@ import com.google.common.hash.HashCode;
 import com.google.common.hash.Hasher;
 import com.google.common.hash.Hashing;
 import io.walnut.cli.output.BadInputException;
+import io.walnut.client.AppendCondition;
+import io.walnut.client.KeyHistory;
 import io.walnut.client.KeyHistoryReader;
 import io.walnut.client.Record;
 import io.walnut.client.TopicRecord;
@@ -18,6 +20,7 @@ import io.walnut.client.WalnutException;
 import io.walnut.text.Printable;
 import java.nio.ByteBuffer;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -28,6 +31,9 @@ import java.util.Set;
  * retries or into the target itself, so only its content shows that another replay would repeat it.
  */
 final class TargetHistories {
+    /** Keys have no versions until the upgrade to 0.6.0 is finalized. */
+    static final String NO_VERSION = "";
+
     private static final int MAX_COMPARED = 100_000;
     private static final int MAX_CACHED = 5 * MAX_COMPARED;
     private static final String USE_ANOTHER_LOG = "replay into another log with --to";
@@ -48,7 +54,12 @@ final class TargetHistories {
         Optional<Map.Entry<String, Long>> newest = Optional.empty();
         boolean isComplete = true;
         boolean isStale = true;
-        String version = "";
+        String version = NO_VERSION;
+        AppendCondition offsetCondition;
+
+        History(byte[] key) {
+            offsetCondition = AppendCondition.keyAbsent(key);
+        }
     }
 
     private final Cache<ByteBuffer, History> byKey = CacheBuilder.newBuilder()
@@ -67,7 +78,7 @@ final class TargetHistories {
      *
      * @param target has the same name in every call
      * @param letter names the record's letter in an error
-     * @return empty if the target has an identical record, and otherwise the version of the key, which is "" with nodes of 0.5.0
+     * @return empty if the target has an identical record, and otherwise the version of the key or {@link #NO_VERSION}
      * @throws BadInputException if the history is too long, or cannot be read as a whole
      */
     Optional<String> versionWithout(HistoryScopes.Scope target, Record record, String letter) throws BadInputException {
@@ -88,6 +99,11 @@ final class TargetHistories {
                     + ", is already in the histories of '" + target.name() + "', because " + e.getMessage()
                     + ", or add --force if none of the records is there. " + GroupReplayCommand.FORCE_WARNING);
         }
+    }
+
+    /** Returns the condition that the newest record of a key is where it was, for a record that has just been compared. */
+    AppendCondition offsetCondition(Record record) {
+        return cached(record).orElseThrow().offsetCondition;
     }
 
     /** Notes that this run is to append a record that it has just compared, and returns false if it has had an identical one. */
@@ -119,10 +135,11 @@ final class TargetHistories {
             throw new NotComparableException(
                     "'" + deleted.get() + "' is deleted, and may return with it", "undelete that log");
         }
-        History history = Objects.requireNonNullElseGet(byKey.getIfPresent(ByteBuffer.wrap(key)), History::new);
+        History history =
+                Objects.requireNonNullElseGet(byKey.getIfPresent(ByteBuffer.wrap(key)), () -> new History(key));
         if (history.isStale) {
             try {
-                readNewRecords(walnut.history(target.name(), key).readBackwards(), history);
+                readNewRecords(walnut.history(target.name(), key).readBackwards(), key, history);
             } catch (WalnutException.PermissionDenied e) {
                 throw notReadable();
             } catch (WalnutException.InvalidRequest e) {
@@ -134,16 +151,18 @@ final class TargetHistories {
         return history;
     }
 
-    private static void readNewRecords(KeyHistoryReader reader, History history) {
+    private static void readNewRecords(KeyHistoryReader reader, byte[] key, History history) {
         Optional<Map.Entry<String, Long>> known = history.newest;
+        history.offsetCondition = AppendCondition.keyAbsent(key);
         int count = 0;
         for (TopicRecord each : reader) {
             var place = Optional.of(Map.entry(each.log(), each.record().offset()));
-            if (place.equals(known)) {
-                break;
-            }
             if (count == 0) {
                 history.newest = place;
+                history.offsetCondition = AppendCondition.keyUnchanged(key, KeyHistory.newest(List.of(each)));
+            }
+            if (place.equals(known)) {
+                break;
             }
             if (++count > MAX_COMPARED) {
                 history.isComplete = false;

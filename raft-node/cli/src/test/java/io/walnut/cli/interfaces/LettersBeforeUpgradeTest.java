@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.walnut.cli.WalnutCli;
 import io.walnut.cli.output.Terminal;
+import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.client.Worker;
@@ -17,10 +18,16 @@ import java.io.InputStream;
 import java.io.PrintStream;
 import java.io.PrintWriter;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Executors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Until an upgrade is finalized, the cluster does not store that a group was moved back. */
 @Tag("full")
@@ -101,8 +108,50 @@ class LettersBeforeUpgradeTest {
         }
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"store", "topic", "topic/1", "numbered", "numbered/1"})
+    void twoGroupsThatReplayAtOnceStoreEachEventOnce(String target, @TempDir Path directory) throws Exception {
+        var golden = new GoldenNode(directory, "0.5.0");
+        try (Node _ = golden.start(Map.of());
+                Walnut walnut = golden.client().build()) {
+            LogSettings indexed = LogSettings.KEEP_ALL.withIndexKeys(true);
+            List.of("store", "numbered/0", "numbered/1").forEach(log -> walnut.createLog(log, indexed));
+            walnut.partitioned("topic").create(2, indexed);
+            walnut.createLog("jobs");
+            walnut.createLog("dead");
+            walnut.append(
+                    "jobs",
+                    IntStream.range(0, 60)
+                            .mapToObj(number -> Record.of(new byte[] {(byte) (number % 7)}, new byte[] {(byte) number}))
+                            .toArray(Record[]::new));
+            failUntil(walnut, "a", "jobs", 60);
+            failUntil(walnut, "b", "jobs", 120);
+
+            List<String> commands = Stream.of("a", "b")
+                    .map(group -> "group replay " + group + " dead --to " + target
+                            + " --skip-reason history --skip-reason maybe-in-history")
+                    .toList();
+            try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
+                commands.forEach(command -> threads.execute(() -> run(golden, false, command)));
+            }
+            List<String> outputs = commands.stream()
+                    .map(command -> run(golden, false, command))
+                    .toList();
+            assertThat(walnut.partitioned(target).logs().stream()
+                            .mapToLong(log -> walnut.describe(log).endOffset())
+                            .sum())
+                    .as("%s", outputs)
+                    .isEqualTo(60);
+            assertThat(walnut.hasStateVersion(6)).isFalse();
+        }
+    }
+
     private static void failUntil(Walnut walnut, String log, int letters) throws Exception {
-        try (Worker _ = walnut.worker("g", log)
+        failUntil(walnut, "g", log, letters);
+    }
+
+    private static void failUntil(Walnut walnut, String group, String log, int letters) throws Exception {
+        try (Worker _ = walnut.worker(group, log)
                 .onFailure((_, _) -> {})
                 .deadLetters("dead", 1)
                 .startForEach((_, _) -> {
