@@ -95,6 +95,15 @@ class RaftMetaTest {
     }
 
     @Test
+    void aMemberLeadsAlthoughItCannotWriteTheFileOfTheConfiguration() throws IOException {
+        Files.createDirectories(meta.resolveSibling("raft-meta.conf.tmp").resolve("obstacle"));
+        cluster.start("n1");
+        cluster.submit("more");
+        assertThat(cluster.state("n1").texts()).containsExactly("x", "more");
+        assertThat(meta.resolveSibling("raft-meta.conf")).doesNotExist();
+    }
+
+    @Test
     void aNewerFormatIsRefusedAsNewerAndLeftAsItIs() throws IOException {
         for (String name : List.of(LostEntryDetector.FILE_NAME, VoteStore.FILE_NAME)) {
             Path file = cluster.groupDirectory("n1").resolve(name);
