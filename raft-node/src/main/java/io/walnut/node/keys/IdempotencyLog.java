@@ -10,6 +10,7 @@ import io.walnut.wal.record.BatchView;
 import io.walnut.wal.record.BatchWriter;
 import io.walnut.wal.record.MalformedRecordException;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.zip.CRC32C;
@@ -55,7 +56,7 @@ public final class IdempotencyLog {
                     log.endOffset() + from,
                     Command.NO_EPOCH));
         }
-        return batches;
+        return Collections.unmodifiableList(batches);
     }
 
     /** Decodes the record that {@link KeyIndex#newest} has found for an id. */

@@ -15,6 +15,7 @@ final class Traceparent {
 
     private static final TextMapGetter<String> ONLY_HEADER = new TextMapGetter<>() {
         @Override
+        @SuppressWarnings("deprecation") // abstract in the older versions that a service may pin
         public Iterable<String> keys(String value) {
             return List.of(HEADER);
         }

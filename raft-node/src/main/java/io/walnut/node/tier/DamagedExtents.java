@@ -10,6 +10,7 @@ import io.walnut.wal.logs.machine.ExtentSearch;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Supplier;
@@ -48,7 +49,7 @@ final class DamagedExtents {
                 live.add(extent);
             }
         }
-        return live;
+        return Collections.unmodifiableList(live);
     }
 
     private List<Extent> search(ExtentReader extents, PackId pack) throws IOException {

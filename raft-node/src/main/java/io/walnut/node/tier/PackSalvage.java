@@ -15,6 +15,7 @@ import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -52,7 +53,7 @@ final class PackSalvage {
                     row.batches(),
                     readIfIntact(row.position(), row.length(), bytes -> ArchiveBlock.decode(extent, row, bytes))));
         }
-        return parts;
+        return Collections.unmodifiableList(parts);
     }
 
     private <T> @Nullable T readIfIntact(int position, int length, Decoder<T> decoder) throws IOException {

@@ -113,6 +113,7 @@ final class LimitedLog {
         List<Arena> arenas = new ArrayList<>();
         try (FileChannel channel = FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
             while (true) {
+                @SuppressWarnings("MustBeClosed") // it uses up addresses until the process ends
                 Arena arena = Arena.ofShared();
                 channel.map(MapMode.READ_WRITE, 0, 24 << 20, arena);
                 arenas.add(arena);
@@ -196,6 +197,7 @@ final class LimitedLog {
         List<Closeable> mappings = new ArrayList<>();
         try (FileChannel channel = FileChannel.open(file, StandardOpenOption.READ)) {
             while (true) {
+                @SuppressWarnings("MustBeClosed") // the caller closes it
                 Arena arena = Arena.ofShared();
                 // Pages that lie side by side in the file would become one mapping.
                 MemorySegment mapped =

@@ -4,6 +4,7 @@ import io.walnut.wal.io.FaultyStorage.Change;
 import io.walnut.wal.io.FaultyStorage.EntryChange;
 import io.walnut.wal.io.FaultyStorage.Inode;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -215,7 +216,7 @@ public final class CrashImages {
             forms.add(torn(position, bytes, before, sector, index -> index == 0));
             forms.add(torn(position, bytes, before, sector, index -> index % 2 == 0));
         }
-        return forms;
+        return Collections.unmodifiableList(forms);
     }
 
     private static Change torn(long position, byte[] bytes, byte[] before, int sector, IntPredicate arrived) {

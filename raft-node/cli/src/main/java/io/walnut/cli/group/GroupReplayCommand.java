@@ -23,6 +23,7 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
@@ -540,7 +541,7 @@ final class GroupReplayCommand extends LetterCommand {
 
         private AppendCondition condition(Collection<String> versions, List<Record> records) {
             return versions.contains(TargetHistories.NO_VERSION)
-                    ? histories.offsetCondition(Iterables.getOnlyElement(records))
+                    ? histories.offsetCondition(Objects.requireNonNull(Iterables.getOnlyElement(records)))
                     : AppendCondition.keyUnchanged(versions.toArray(String[]::new));
         }
 

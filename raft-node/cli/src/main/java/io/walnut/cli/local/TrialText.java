@@ -6,6 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.Stream;
@@ -57,7 +58,7 @@ final class TrialText {
                         texts.addAll(Files.readAllLines(file));
                     }
                 }
-                return texts;
+                return Collections.unmodifiableList(texts);
             }
         }
         return List.of(

@@ -3,6 +3,7 @@ package io.walnut.node.raft.snapshot;
 import io.walnut.wal.logs.check.Threshold;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorCompletionService;
@@ -33,7 +34,7 @@ public final class Parallel {
             for (T item : items) {
                 results.add(task.run(item));
             }
-            return results;
+            return Collections.unmodifiableList(results);
         }
         ExecutorService threads = Executors.newFixedThreadPool(
                 atOnce, Thread.ofPlatform().daemon().name("snapshot-copy").factory());

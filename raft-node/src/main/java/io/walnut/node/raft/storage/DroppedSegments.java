@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.UUID;
 import java.util.regex.Matcher;
@@ -92,6 +93,6 @@ public final class DroppedSegments {
                 }
             }
         }
-        return kept;
+        return Collections.unmodifiableList(kept);
     }
 }

@@ -128,7 +128,7 @@ public final class TopicRouter {
         for (NewBatch part : parts) {
             appended.add(new Appended(part.log(), receipts.get(appended.size())));
         }
-        return appended;
+        return Collections.unmodifiableList(appended);
     }
 
     /** Returns the batches that {@link #append} would append. */

@@ -16,6 +16,7 @@ import io.walnut.wal.record.BatchWriter;
 import io.walnut.wal.record.MalformedRecordException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -92,7 +93,7 @@ public final class CopiedDeletes {
                     keys.add(record.key());
                 }
             }
-            return keys;
+            return Collections.unmodifiableSet(keys);
         } catch (MalformedRecordException e) {
             return Set.of();
         }

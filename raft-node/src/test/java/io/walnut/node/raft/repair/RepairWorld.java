@@ -191,6 +191,7 @@ public final class RepairWorld implements World {
     }
 
     /** Often hits the same entry on two members, and one near the end of a log, where the members know the least about it. */
+    @SuppressWarnings("DistinctVarargsChecker") // two draws
     private void rot(SimulatedMember member, RandomGenerator random) throws IOException {
         long end = raft.promisedBy(member).getIndex();
         long index = random.nextInt(3) == 0

@@ -11,6 +11,7 @@ import io.walnut.wal.internal.segment.Segment;
 import io.walnut.wal.internal.segment.SegmentSample;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -150,7 +151,7 @@ final class SegmentRewriter implements SealedFiles {
                 }
             }
         }
-        return damaged;
+        return Collections.unmodifiableList(damaged);
     }
 
     @Override

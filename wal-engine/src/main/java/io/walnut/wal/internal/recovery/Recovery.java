@@ -93,6 +93,7 @@ public final class Recovery {
         Manifest manifest = names.contains(Manifest.NAME) ? readManifest() : create(names);
         Optional<CleanMarker> clean = readMarker(names, manifest);
         RecoveryWriter writer = new RecoveryWriter(storage, manifest, nextSegmentId(manifest, names));
+        @SuppressWarnings("MustBeClosed") // the result owns it
         Arena arena = Arena.ofShared();
         try {
             openListed(manifest, arena);

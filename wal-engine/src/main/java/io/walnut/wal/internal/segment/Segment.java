@@ -360,6 +360,7 @@ public final class Segment {
         if (unmappable || !Mappings.OF_PROCESS.take()) {
             return null;
         }
+        @SuppressWarnings("MustBeClosed") // the mapping owns it
         Arena shared = Arena.ofShared();
         try {
             ByteBuffer bytes = open.map(shared, 0, length).asByteBuffer();

@@ -93,6 +93,7 @@ final class Ring implements AutoCloseable {
             if (descriptor < 0) {
                 throw new IOException("io_uring_setup: " + Errno.text(-descriptor));
             }
+            @SuppressWarnings("MustBeClosed") // the ring owns it
             Arena arena = Arena.ofShared();
             try {
                 return new Ring(calls, descriptor, parameters, arena);

@@ -12,6 +12,7 @@ import io.walnut.node.service.call.ServiceOperation;
 import io.walnut.node.service.log.LogCatalog;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -232,7 +233,7 @@ final class MetadataApi {
                 refusals.put(result.name(), error);
             }
         }
-        return refusals;
+        return Collections.unmodifiableMap(refusals);
     }
 
     private static void reserve(KafkaRequest<?> request, long topicCount, long partitionCount) throws ServiceException {

@@ -7,6 +7,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -169,7 +170,7 @@ final class KafkaRecordParser {
                             ? Header.withNullValue(name)
                             : new Header(name, Arrays.copyOfRange(bytes, from, from + length)));
         }
-        return headers;
+        return Collections.unmodifiableList(headers);
     }
 
     private static @Nullable ByteBuffer view(ByteBuffer view, int from, int length) {

@@ -13,6 +13,7 @@ import io.walnut.wal.logs.index.FiledBatches.Counted;
 import io.walnut.wal.logs.index.FiledBatches.Removal;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.OptionalLong;
@@ -145,7 +146,7 @@ public record LogBatches(
             found.add(batch.batch());
             return found.size() < limit;
         });
-        return found;
+        return Collections.unmodifiableList(found);
     }
 
     /** See {@code Batches.offsetAt}. */

@@ -9,6 +9,7 @@ import io.walnut.wal.logs.check.Violations;
 import io.walnut.wal.logs.command.LogSeries;
 import io.walnut.wal.logs.state.LogState;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -57,7 +58,7 @@ public final class TopicTable {
                 all.add(log.boundaries());
             }
         }
-        return all;
+        return Collections.unmodifiableList(all);
     }
 
     /** Returns the topic of which a log is a partition. */
