@@ -55,50 +55,47 @@
     <!-- Packages to leave out of it, separated by colons. -->
     <internal.packages/>
     <documented.files>**/*.java</documented.files>
+    <!-- A module that documents only some of its files sets this option, so that Javadoc finds the others. -->
+    <documented.sourcepath/>
     <!-- ModiTect refuses the jar of an earlier build, to which it has already added the descriptor of the module. -->
     <modularJar.recreate>true</modularJar.recreate>
-    <!-- The fonts would add 4 MB to each jar. -->
-    <javadoc.option>--no-fonts</javadoc.option>
 
-    <archunit.version>1.5.0</archunit.version>
-    <asciitable.version>1.12.1</asciitable.version>
+    <archunit.version>1.5.1</archunit.version>
+    <asciitable.version>1.13.0</asciitable.version>
     <assertj.version>3.27.7</assertj.version>
-    <awaitility.version>4.3.0</awaitility.version>
+    <awaitility.version>4.4.1</awaitility.version>
     <byteman.version>4.0.27</byteman.version>
     <dropwizard-metrics.version>4.2.40</dropwizard-metrics.version>
-    <errorprone.version>2.50.0</errorprone.version>
-    <grpc.version>1.85.1</grpc.version>
-    <!-- The newest code generator that is published as a binary; its stubs run on every later runtime. -->
-    <grpc-generator.version>1.83.0</grpc-generator.version>
+    <errorprone.version>2.54.0</errorprone.version>
+    <grpc.version>1.86.0</grpc.version>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
     <helm-java.version>0.0.21</helm-java.version>
-    <jackson.version>2.22.4</jackson.version>
+    <jackson.version>2.23.1</jackson.version>
     <jazzer.version>0.30.0</jazzer.version>
     <jmh.version>1.37</jmh.version>
     <jspecify.version>1.0.1</jspecify.version>
-    <junit.version>5.14.1</junit.version>
+    <junit.version>5.14.5</junit.version>
     <!-- Pinned: the Kafka port uses classes that are not Kafka's public API. -->
     <kafka.version>4.4.0</kafka.version>
     <lincheck.version>3.7</lincheck.version>
-    <logback.version>1.6.8</logback.version>
-    <micrometer.version>1.18.0</micrometer.version>
-    <nullaway.version>0.14.3</nullaway.version>
-    <opentelemetry.version>1.66.0</opentelemetry.version>
+    <logback.version>1.6.10</logback.version>
+    <micrometer.version>1.18.1</micrometer.version>
+    <nullaway.version>0.14.4</nullaway.version>
+    <opentelemetry.version>1.69.1</opentelemetry.version>
     <palantir-java-format.version>2.103.0</palantir-java-format.version>
     <picocli.version>4.7.7</picocli.version>
     <progressbar.version>0.10.2</progressbar.version>
-    <prometheus.version>1.4.3</prometheus.version>
-    <protobuf.version>4.36.2</protobuf.version>
-    <awssdk.version>2.59.7</awssdk.version>
+    <prometheus.version>1.10.0</prometheus.version>
+    <protobuf.version>4.37.1</protobuf.version>
+    <awssdk.version>2.61.10</awssdk.version>
+    <!-- An upgrade needs a review: docs/internals/ratis.md -->
     <ratis.version>3.3.0</ratis.version>
-    <slf4j.version>2.0.19</slf4j.version>
-    <spring-boot.version>4.2.0</spring-boot.version>
+    <slf4j.version>2.0.20</slf4j.version>
+    <spring-boot.version>4.2.1</spring-boot.version>
     <testcontainers.version>2.0.5</testcontainers.version>
-    <xchart.version>4.0.3</xchart.version>
+    <xchart.version>4.0.4</xchart.version>
 
     <errorprone.args>-XepExcludedPaths:.*/generated-(test-)?sources/.* -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:ExcludedFieldAnnotations=picocli.CommandLine.Option,picocli.CommandLine.Parameters,picocli.CommandLine.Spec,picocli.CommandLine.Mixin,picocli.CommandLine.ParentCommand -XepDisableWarningsInGeneratedCode</errorprone.args>
-    <!-- Runs benchmarks: of the toolchain, unless a profile says where. -->
-    <bench.java>java</bench.java>
     <!-- Trimmed: what thousands of logs have given back would stay with the process, gigabytes of it. -->
     <surefire.jvm.args>-Xmx1g -XX:TrimNativeHeapInterval=5000 --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+EnableDynamicAgentLoading --add-opens=java.base/java.lang=ALL-UNNAMED</surefire.jvm.args>
 
@@ -194,7 +191,7 @@
       <dependency>
         <groupId>com.nimbusds</groupId>
         <artifactId>nimbus-jose-jwt</artifactId>
-        <version>10.10</version>
+        <version>10.11.2</version>
       </dependency>
       <dependency>
         <groupId>org.bouncycastle</groupId>
@@ -204,23 +201,23 @@
       <dependency>
         <groupId>at.yawk.lz4</groupId>
         <artifactId>lz4-java</artifactId>
-        <version>1.13.0</version>
+        <version>1.17.1</version>
       </dependency>
       <dependency>
         <groupId>com.dynatrace.hash4j</groupId>
         <artifactId>hash4j</artifactId>
-        <version>0.31.0</version>
+        <version>0.32.0</version>
       </dependency>
       <!-- Newer than the version that Kafka names, which has no library for musl. -->
       <dependency>
         <groupId>org.xerial.snappy</groupId>
         <artifactId>snappy-java</artifactId>
-        <version>1.1.10.8</version>
+        <version>1.1.10.13</version>
       </dependency>
       <dependency>
         <groupId>com.github.luben</groupId>
         <artifactId>zstd-jni</artifactId>
-        <version>1.5.7-28</version>
+        <version>1.6.0-3</version>
       </dependency>
       <dependency>
         <groupId>io.walnut</groupId>
@@ -281,7 +278,7 @@
         <!-- Testcontainers would bring an older version. -->
         <groupId>org.apache.commons</groupId>
         <artifactId>commons-lang3</artifactId>
-        <version>3.20.0</version>
+        <version>3.22.0</version>
       </dependency>
       <dependency>
         <groupId>org.testcontainers</groupId>
@@ -308,13 +305,13 @@
         <!-- The Reactive Streams TCK wants a version with advisories. -->
         <groupId>org.testng</groupId>
         <artifactId>testng</artifactId>
-        <version>7.12.0</version>
+        <version>7.13.0</version>
       </dependency>
       <!-- Transitive dependencies on whose version others disagree. -->
       <dependency>
         <groupId>net.bytebuddy</groupId>
         <artifactId>byte-buddy</artifactId>
-        <version>1.17.7</version>
+        <version>1.18.18</version>
       </dependency>
       <dependency>
         <groupId>com.google.errorprone</groupId>
@@ -324,7 +321,7 @@
       <dependency>
         <groupId>com.google.code.gson</groupId>
         <artifactId>gson</artifactId>
-        <version>2.14.0</version>
+        <version>2.15.0</version>
       </dependency>
       <dependency>
         <groupId>com.google.guava</groupId>
@@ -476,7 +473,7 @@
         <plugin>
           <groupId>org.codehaus.mojo</groupId>
           <artifactId>build-helper-maven-plugin</artifactId>
-          <version>3.6.1</version>
+          <version>3.9.1</version>
           <executions>
             <execution>
               <goals>
@@ -492,58 +489,43 @@
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
-          <artifactId>maven-toolchains-plugin</artifactId>
-          <version>3.2.0</version>
-          <executions>
-            <execution>
-              <goals>
-                <goal>select-jdk-toolchain</goal>
-              </goals>
-              <configuration>
-                <version>[25,26)</version>
-              </configuration>
-            </execution>
-          </executions>
-        </plugin>
-        <plugin>
-          <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-clean-plugin</artifactId>
           <version>3.5.0</version>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-resources-plugin</artifactId>
-          <version>3.3.1</version>
+          <version>3.5.0</version>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-jar-plugin</artifactId>
-          <version>3.4.2</version>
+          <version>3.5.1</version>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-install-plugin</artifactId>
-          <version>3.1.4</version>
+          <version>3.2.0</version>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-deploy-plugin</artifactId>
-          <version>3.1.4</version>
+          <version>3.2.0</version>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-dependency-plugin</artifactId>
-          <version>3.8.1</version>
+          <version>3.11.0</version>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-assembly-plugin</artifactId>
-          <version>3.7.1</version>
+          <version>3.8.0</version>
         </plugin>
         <plugin>
           <groupId>org.codehaus.mojo</groupId>
           <artifactId>exec-maven-plugin</artifactId>
-          <version>3.6.2</version>
+          <version>3.8.1</version>
         </plugin>
         <plugin>
           <groupId>org.cyclonedx</groupId>
@@ -561,14 +543,15 @@
         <plugin>
           <groupId>io.github.ascopes</groupId>
           <artifactId>protobuf-maven-plugin</artifactId>
-          <version>3.10.3</version>
+          <version>5.1.14</version>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-compiler-plugin</artifactId>
-          <version>3.14.1</version>
+          <version>3.16.0</version>
           <configuration>
             <fork>true</fork>
+            <executable>${java.home}/bin/javac</executable>
             <showWarnings>true</showWarnings>
             <parameters>true</parameters>
             <compilerArgs>
@@ -583,7 +566,7 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-surefire-plugin</artifactId>
-          <version>3.5.4</version>
+          <version>3.7.0</version>
           <configuration>
             <argLine>${surefire.jvm.args}</argLine>
             <environmentVariables>
@@ -615,8 +598,7 @@
       <plugin>
         <groupId>org.codehaus.mojo</groupId>
         <artifactId>flatten-maven-plugin</artifactId>
-        <!-- Later versions need a newer Maven than 3.8. -->
-        <version>1.8.0</version>
+        <version>1.10.2</version>
         <configuration>
           <flattenMode>oss</flattenMode>
           <outputDirectory>${project.build.directory}</outputDirectory>
@@ -642,19 +624,8 @@
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-toolchains-plugin</artifactId>
-        <executions>
-          <!-- Off for this POM only, which is built together with the client. -->
-          <execution>
-            <inherited>false</inherited>
-            <phase>none</phase>
-          </execution>
-        </executions>
-      </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-enforcer-plugin</artifactId>
-        <version>3.6.2</version>
+        <version>3.8.0</version>
         <executions>
           <execution>
             <goals>
@@ -663,8 +634,12 @@
             <configuration>
               <rules>
                 <requireMavenVersion>
-                  <version>[3.8.6,)</version>
+                  <version>[3.10,)</version>
                 </requireMavenVersion>
+                <requireJavaVersion>
+                  <version>[25,26)</version>
+                  <message>Maven runs on Java ${java.version}, but the build needs 25. Set JAVA_HOME to a JDK 25.</message>
+                </requireJavaVersion>
                 <dependencyConvergence/>
                 <bannedDependencies>
                   <message>This version was replaced because of a security advisory. Use a later one: see docs/internals/dependencies.md.</message>
@@ -680,48 +655,33 @@
           </execution>
         </executions>
       </plugin>
+      <plugin>
+        <groupId>com.diffplug.spotless</groupId>
+        <artifactId>spotless-maven-plugin</artifactId>
+        <version>3.12.0</version>
+        <configuration>
+          <java>
+            <palantirJavaFormat>
+              <version>${palantir-java-format.version}</version>
+            </palantirJavaFormat>
+            <removeUnusedImports/>
+            <trimTrailingWhitespace/>
+            <endWithNewline/>
+          </java>
+        </configuration>
+        <executions>
+          <execution>
+            <phase>${format.phase}</phase>
+            <goals>
+              <goal>check</goal>
+            </goals>
+          </execution>
+        </executions>
+      </plugin>
     </plugins>
   </build>
 
   <profiles>
-    <profile>
-      <!-- The formatter parses Java 25 only where Maven itself runs on it; .ci/run sees to that. -->
-      <id>format</id>
-      <activation>
-        <jdk>25</jdk>
-      </activation>
-      <properties>
-        <!-- Where Maven runs on the right Java, no toolchain is chosen, and the one on the PATH may be another. -->
-        <bench.java>${java.home}/bin/java</bench.java>
-      </properties>
-      <build>
-        <plugins>
-          <plugin>
-            <groupId>com.diffplug.spotless</groupId>
-            <artifactId>spotless-maven-plugin</artifactId>
-            <version>3.1.0</version>
-            <configuration>
-              <java>
-                <palantirJavaFormat>
-                  <version>${palantir-java-format.version}</version>
-                </palantirJavaFormat>
-                <removeUnusedImports/>
-                <trimTrailingWhitespace/>
-                <endWithNewline/>
-              </java>
-            </configuration>
-            <executions>
-              <execution>
-                <phase>${format.phase}</phase>
-                <goals>
-                  <goal>check</goal>
-                </goals>
-              </execution>
-            </executions>
-          </plugin>
-        </plugins>
-      </build>
-    </profile>
     <profile>
       <!-- The formatting, Error Prone and NullAway, which take most of a build's time. The last two see only what is compiled, so start clean. -->
       <id>lint</id>
@@ -877,7 +837,7 @@
           <plugin>
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-source-plugin</artifactId>
-            <version>3.3.1</version>
+            <version>3.5.0</version>
             <executions>
               <execution>
                 <goals>
@@ -889,7 +849,7 @@
           <plugin>
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-javadoc-plugin</artifactId>
-            <version>3.11.2</version>
+            <version>3.12.0</version>
             <configuration>
               <doclint>none</doclint>
               <!-- It would start a build of each module that has no Javadoc. -->
@@ -898,7 +858,8 @@
               <!-- The class path, although the jars have module names. -->
               <legacyMode>true</legacyMode>
               <additionalJOption>-J-XX:TieredStopAtLevel=1</additionalJOption>
-              <additionalOptions>${javadoc.option}</additionalOptions>
+              <!-- The fonts would add 4 MB to each jar. -->
+              <additionalOptions>--no-fonts ${documented.sourcepath}</additionalOptions>
               <sourceFileIncludes>
                 <sourceFileInclude>${documented.files}</sourceFileInclude>
               </sourceFileIncludes>
@@ -948,31 +909,6 @@
         <testTimeout>2 h</testTimeout>
         <testRunTimeoutSeconds>14400</testRunTimeoutSeconds>
       </properties>
-      <build>
-        <plugins>
-          <plugin>
-            <groupId>org.apache.maven.plugins</groupId>
-            <artifactId>maven-enforcer-plugin</artifactId>
-            <executions>
-              <execution>
-                <!-- To give each suite a JVM, Surefire loads the test classes in Maven's own. -->
-                <id>maven-on-25</id>
-                <goals>
-                  <goal>enforce</goal>
-                </goals>
-                <configuration>
-                  <rules>
-                    <requireJavaVersion>
-                      <version>[25,)</version>
-                      <message>Maven runs on Java ${java.version}, but ratis-suites needs it on 25. Set JAVA_HOME to a JDK 25.</message>
-                    </requireJavaVersion>
-                  </rules>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-        </plugins>
-      </build>
     </profile>
   </profiles>
 </project>

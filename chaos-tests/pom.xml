@@ -16,6 +16,7 @@
   <properties>
     <maven.javadoc.skip>false</maven.javadoc.skip>
     <documented.files>io/walnut/chaos/sim/*.java</documented.files>
+    <documented.sourcepath>-sourcepath "${project.basedir}/src/main/java"</documented.sourcepath>
   </properties>
 
   <dependencies>

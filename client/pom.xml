@@ -90,18 +90,18 @@
         <groupId>io.github.ascopes</groupId>
         <artifactId>protobuf-maven-plugin</artifactId>
         <configuration>
-          <protocVersion>${protobuf.version}</protocVersion>
+          <protoc>${protobuf.version}</protoc>
           <sourceDirectories>
             <sourceDirectory>src/main/proto</sourceDirectory>
           </sourceDirectories>
-          <binaryMavenPlugins>
-            <binaryMavenPlugin>
+          <plugins>
+            <plugin kind="binary-maven">
               <groupId>io.grpc</groupId>
               <artifactId>protoc-gen-grpc-java</artifactId>
-              <version>${grpc-generator.version}</version>
+              <version>${grpc.version}</version>
               <options>@generated=omit</options>
-            </binaryMavenPlugin>
-          </binaryMavenPlugins>
+            </plugin>
+          </plugins>
         </configuration>
         <executions>
           <execution>
@@ -116,7 +116,7 @@
              tools that compare two jars report as a removal. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-antrun-plugin</artifactId>
-        <version>3.1.0</version>
+        <version>3.2.0</version>
         <executions>
           <execution>
             <phase>process-sources</phase>
@@ -177,6 +177,10 @@
                     <include>io.grpc</include>
                     <include>com.google.protobuf:protobuf-java</include>
                     <include>org.slf4j:slf4j-api</include>
+                    <!-- Optional. -->
+                    <include>io.opentelemetry:opentelemetry-api</include>
+                    <include>io.opentelemetry:opentelemetry-common</include>
+                    <include>io.opentelemetry:opentelemetry-context</include>
                     <!-- Dependencies of gRPC. -->
                     <include>com.google.android:annotations</include>
                     <include>com.google.api.grpc:proto-google-common-protos</include>
@@ -197,39 +201,4 @@
       </plugin>
     </plugins>
   </build>
-
-  <profiles>
-    <profile>
-      <!-- The JDK that runs Maven builds and tests the client, so that users need no other. Error Prone does not run on 17, and
-           each JDK has other warnings. -->
-      <id>any-jdk</id>
-      <activation>
-        <jdk>!25</jdk>
-      </activation>
-      <properties>
-        <javadoc.option/>
-        <surefire.jvm.args>-Xmx1g</surefire.jvm.args>
-      </properties>
-      <build>
-        <plugins>
-          <plugin>
-            <groupId>org.apache.maven.plugins</groupId>
-            <artifactId>maven-toolchains-plugin</artifactId>
-            <executions>
-              <execution>
-                <phase>none</phase>
-              </execution>
-            </executions>
-          </plugin>
-          <plugin>
-            <groupId>org.apache.maven.plugins</groupId>
-            <artifactId>maven-compiler-plugin</artifactId>
-            <configuration combine.self="override">
-              <parameters>true</parameters>
-            </configuration>
-          </plugin>
-        </plugins>
-      </build>
-    </profile>
-  </profiles>
 </project>

@@ -53,7 +53,7 @@
               <goal>exec</goal>
             </goals>
             <configuration>
-              <executable>${bench.java}</executable>
+              <executable>${java.home}/bin/java</executable>
               <arguments>
                 <argument>-cp</argument>
                 <classpath/>
@@ -142,7 +142,7 @@
           <plugin>
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-antrun-plugin</artifactId>
-            <version>3.1.0</version>
+            <version>3.2.0</version>
             <executions>
               <!-- Not by filtering, because the chart in the checkout must be valid as it is. -->
               <execution>

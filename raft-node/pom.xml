@@ -16,6 +16,7 @@
   <properties>
     <maven.javadoc.skip>false</maven.javadoc.skip>
     <documented.files>io/walnut/node/EmbeddedWalnut.java</documented.files>
+    <documented.sourcepath>-sourcepath "${project.basedir}/src/main/java"</documented.sourcepath>
   </properties>
 
   <dependencies>
@@ -148,7 +149,7 @@
     <dependency>
       <groupId>io.opentelemetry.proto</groupId>
       <artifactId>opentelemetry-proto</artifactId>
-      <version>1.8.0-alpha</version>
+      <version>1.11.0-alpha</version>
       <scope>test</scope>
     </dependency>
     <dependency>
@@ -300,7 +301,7 @@
         <dependency>
           <groupId>ch.qos.reload4j</groupId>
           <artifactId>reload4j</artifactId>
-          <version>1.2.26</version>
+          <version>1.2.27</version>
           <scope>test</scope>
           <exclusions>
             <exclusion>
@@ -312,7 +313,7 @@
         <dependency>
           <groupId>org.mockito</groupId>
           <artifactId>mockito-core</artifactId>
-          <version>5.20.0</version>
+          <version>5.25.0</version>
           <scope>test</scope>
           <exclusions>
             <exclusion>
@@ -324,7 +325,7 @@
         <dependency>
           <groupId>net.bytebuddy</groupId>
           <artifactId>byte-buddy</artifactId>
-          <version>1.17.8</version>
+          <version>1.18.18</version>
           <scope>test</scope>
           <exclusions>
             <exclusion>
@@ -336,7 +337,7 @@
         <dependency>
           <groupId>net.bytebuddy</groupId>
           <artifactId>byte-buddy-agent</artifactId>
-          <version>1.17.8</version>
+          <version>1.18.18</version>
           <scope>test</scope>
           <exclusions>
             <exclusion>
@@ -348,7 +349,7 @@
         <dependency>
           <groupId>org.objenesis</groupId>
           <artifactId>objenesis</artifactId>
-          <version>3.4</version>
+          <version>3.7</version>
           <scope>test</scope>
           <exclusions>
             <exclusion>

@@ -184,7 +184,7 @@
                   <goal>exec</goal>
                 </goals>
                 <configuration>
-                  <executable>${bench.java}</executable>
+                  <executable>${java.home}/bin/java</executable>
                   <classpathScope>test</classpathScope>
                   <commandlineArgs>--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow
                     -cp %classpath org.openjdk.jmh.Main ${jmh.args}</commandlineArgs>

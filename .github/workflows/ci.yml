@@ -56,6 +56,11 @@ jobs:
           distribution: temurin
           java-version: 25
           cache: maven
+      - name: Install Maven
+        run: |
+          . .ci/tools
+          install_maven
+          dirname "$(command -v mvn)" >>"$GITHUB_PATH"
       - run: mvn -B -ntp verify
       - run: ./walnut demo
       - uses: actions/upload-artifact@v5

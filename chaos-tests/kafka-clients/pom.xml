@@ -16,7 +16,6 @@
   <description>Runs Kafka's clients and tools against the distribution.</description>
 
   <properties>
-    <connect.version>4.3.2</connect.version>
     <maven.install.skip>true</maven.install.skip>
     <maven.deploy.skip>true</maven.deploy.skip>
     <maven.source.skip>true</maven.source.skip>
@@ -63,9 +62,21 @@
       <scope>test</scope>
     </dependency>
     <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>connect-file</artifactId>
+      <version>${kafka.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>connect-mirror</artifactId>
+      <version>${kafka.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
       <groupId>org.springframework.kafka</groupId>
       <artifactId>spring-kafka</artifactId>
-      <version>4.2.0</version>
+      <version>4.2.1</version>
       <scope>test</scope>
     </dependency>
     <dependency>
@@ -109,59 +120,6 @@
             <configuration>
               <artifact>org.apache.kafka:kafka-clients:2.8.2</artifact>
               <outputDirectory>${project.build.directory}/old-client</outputDirectory>
-            </configuration>
-          </execution>
-          <!-- Connect and MirrorMaker use internal classes of the client, and need the one of their own release. -->
-          <execution>
-            <id>connect</id>
-            <phase>generate-test-resources</phase>
-            <goals>
-              <goal>copy</goal>
-            </goals>
-            <configuration>
-              <artifactItems>
-                <artifactItem>
-                  <groupId>org.apache.kafka</groupId>
-                  <artifactId>kafka-clients</artifactId>
-                  <version>${connect.version}</version>
-                </artifactItem>
-                <artifactItem>
-                  <groupId>org.apache.kafka</groupId>
-                  <artifactId>connect-api</artifactId>
-                  <version>${connect.version}</version>
-                </artifactItem>
-                <artifactItem>
-                  <groupId>org.apache.kafka</groupId>
-                  <artifactId>connect-json</artifactId>
-                  <version>${connect.version}</version>
-                </artifactItem>
-                <artifactItem>
-                  <groupId>org.apache.kafka</groupId>
-                  <artifactId>connect-runtime</artifactId>
-                  <version>${connect.version}</version>
-                </artifactItem>
-                <artifactItem>
-                  <groupId>org.apache.kafka</groupId>
-                  <artifactId>connect-transforms</artifactId>
-                  <version>${connect.version}</version>
-                </artifactItem>
-                <artifactItem>
-                  <groupId>org.apache.kafka</groupId>
-                  <artifactId>connect-file</artifactId>
-                  <version>4.3.1</version>
-                </artifactItem>
-                <artifactItem>
-                  <groupId>org.apache.kafka</groupId>
-                  <artifactId>connect-mirror</artifactId>
-                  <version>${connect.version}</version>
-                </artifactItem>
-                <artifactItem>
-                  <groupId>org.apache.kafka</groupId>
-                  <artifactId>connect-mirror-client</artifactId>
-                  <version>${connect.version}</version>
-                </artifactItem>
-              </artifactItems>
-              <outputDirectory>${project.build.directory}/connect</outputDirectory>
             </configuration>
           </execution>
         </executions>

@@ -87,18 +87,17 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-install-plugin</artifactId>
-        <version>3.1.4</version>
+        <version>3.2.0</version>
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-deploy-plugin</artifactId>
-        <version>3.1.4</version>
+        <version>3.2.0</version>
       </plugin>
       <plugin>
         <groupId>org.codehaus.mojo</groupId>
         <artifactId>flatten-maven-plugin</artifactId>
-        <!-- Later versions need a newer Maven than 3.8. -->
-        <version>1.8.0</version>
+        <version>1.10.2</version>
         <configuration>
           <flattenMode>oss</flattenMode>
           <outputDirectory>${project.build.directory}</outputDirectory>
@@ -121,7 +120,7 @@
       <plugin>
         <groupId>com.diffplug.spotless</groupId>
         <artifactId>spotless-maven-plugin</artifactId>
-        <version>3.1.0</version>
+        <version>3.12.0</version>
       </plugin>
     </plugins>
   </build>

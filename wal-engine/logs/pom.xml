@@ -77,7 +77,7 @@
         <!-- Programs that require the module io.walnut.wal get both jars. Otherwise Maven would put only one on the module path. -->
         <groupId>org.moditect</groupId>
         <artifactId>moditect-maven-plugin</artifactId>
-        <version>1.2.2.Final</version>
+        <version>1.3.0.Final</version>
         <executions>
           <execution>
             <phase>package</phase>

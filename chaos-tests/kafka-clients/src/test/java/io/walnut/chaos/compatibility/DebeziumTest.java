@@ -57,7 +57,7 @@ class DebeziumTest {
     void eachRowArrivesOnceThroughKillsOfTheLeaderAndTheWorker(@TempDir Path directory) throws Exception {
         Path plugins = Files.createDirectory(directory.resolve("plugins"));
         Files.createSymbolicLink(plugins.resolve("debezium"), InstalledPrograms.home("debezium"));
-        List<String> program = ChildProcess.java("connect", "org.apache.kafka.connect.cli.ConnectDistributed");
+        List<String> program = ChildProcess.java("org.apache.kafka.connect.cli.ConnectDistributed");
         try (var postgres = new PostgresServer();
                 var cluster = DistributionCluster.secure(3, Map.of())) {
             KafkaProbe kafka = cluster.probe();

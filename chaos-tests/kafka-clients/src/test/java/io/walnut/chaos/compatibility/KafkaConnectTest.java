@@ -41,7 +41,7 @@ class KafkaConnectTest {
                 value.converter=org.apache.kafka.connect.storage.StringConverter
                 plugin.discovery=service_load
                 """.formatted(kafka.servers(), url));
-        List<String> program = ChildProcess.java("connect", "org.apache.kafka.connect.cli.ConnectDistributed");
+        List<String> program = ChildProcess.java("org.apache.kafka.connect.cli.ConnectDistributed");
         List<String> lines = IntStream.range(0, 1000).mapToObj(n -> "line " + n).toList();
         Path input = Files.write(directory.resolve("input"), lines.subList(0, 500));
         Path output = Files.createFile(directory.resolve("output"));

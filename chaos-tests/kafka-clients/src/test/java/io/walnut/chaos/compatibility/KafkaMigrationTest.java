@@ -101,9 +101,7 @@ class KafkaMigrationTest {
         String describeGroup = find(guide, "(kafka-consumer-groups.sh --bootstrap-server " + walnut.servers() + " .*)");
 
         try (var mirror = new ChildProcess(
-                "mirror-maker",
-                ChildProcess.java("connect", "org.apache.kafka.connect.mirror.MirrorMaker"),
-                arguments)) {
+                "mirror-maker", ChildProcess.java("org.apache.kafka.connect.mirror.MirrorMaker"), arguments)) {
             mirror.await("the history is copied").until(() -> walnut.read(TOPIC).size() >= 510);
             kafka.write(TOPIC, TopicEntry.samples(600, 900), Map.of());
             assertThat(kafka.consume(GROUP, TOPIC)).containsExactlyElementsOf(TopicEntry.samples(240, 900));
