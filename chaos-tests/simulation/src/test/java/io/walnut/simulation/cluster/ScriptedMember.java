@@ -45,7 +45,10 @@ final class ScriptedMember implements RaftMember {
     private final ClusterClock clock;
     private final Deque<Proposal> proposals = new ArrayDeque<>();
     private final NavigableMap<Long, CompletableFuture<Applied>> unanswered = new TreeMap<>();
+
+    @SuppressWarnings("UndefinedEquals") // by identity, in the order of their arrival
     private final Map<CompletableFuture<Long>, Long> barriers = new LinkedHashMap<>();
+
     private final Map<String, ClusterClock.Report> clocks = new HashMap<>();
 
     boolean stopped;

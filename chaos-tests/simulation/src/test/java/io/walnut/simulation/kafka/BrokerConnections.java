@@ -7,6 +7,7 @@ import io.walnut.simulation.workload.Scene;
 import io.walnut.simulation.workload.SimulatedClient;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -154,6 +155,6 @@ final class BrokerConnections {
             client.say("gets no answer to " + requests.getFirst().apiKey().name + " from " + node.id);
             connection.broken = true;
         }
-        return responses;
+        return Collections.unmodifiableList(responses);
     }
 }

@@ -11,6 +11,7 @@ import io.walnut.chaos.fault.NodeSelection;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
@@ -70,7 +71,7 @@ public final class FileFault extends NamedFault {
             done.add(directory.relativize(file).toString());
         }
         cluster.start(node);
-        return done;
+        return Collections.unmodifiableList(done);
     }
 
     @Override
