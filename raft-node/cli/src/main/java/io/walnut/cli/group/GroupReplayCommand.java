@@ -2,6 +2,7 @@ package io.walnut.cli.group;
 
 import com.google.common.collect.Iterables;
 import io.walnut.cli.group.LetterOrigins.BadLetterException;
+import io.walnut.cli.group.ReplayWarnings.Doubt;
 import io.walnut.cli.output.BadInputException;
 import io.walnut.cli.output.Terminal;
 import io.walnut.client.AppendCondition;
@@ -20,11 +21,13 @@ import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -57,19 +60,20 @@ final class GroupReplayCommand extends LetterCommand {
                             + " record to the history that its letter names. Includes --skip, except for the letters that --log would allow, or that have a malformed due time.")
     boolean force;
 
-    private long unchecked;
-    private long doubtful;
-    private long identical;
-    private boolean tooManyLetters;
-
     /**
      * A record to replay.
      *
      * @param letterOffset the offset of the record's dead letter
      * @param target the log that the record came from, and is replayed to unless {@code --to} is given
      * @param holder the log that stores the record at {@code offset}: either the log that it came from, or the dead-letter log
+     * @param doubts filled while the letter is checked
      */
-    private record Original(long letterOffset, String target, Record record, String holder, long offset) {
+    private record Original(
+            long letterOffset, String target, Record record, String holder, long offset, Set<Doubt> doubts) {
+        Original(long letterOffset, String target, Record record, String holder, long offset) {
+            this(letterOffset, target, record, holder, offset, EnumSet.noneOf(Doubt.class));
+        }
+
         long sizeBytes() {
             return record.value().length
                     + record.key().map(key -> key.length).orElse(0)
@@ -95,28 +99,10 @@ final class GroupReplayCommand extends LetterCommand {
         var scopes = new HistoryScopes(walnut);
         var histories = new TargetHistories(walnut);
         var origins = new LetterOrigins(walnut, group, letters, named);
-        try {
+        try (var warnings = new ReplayWarnings(this::warn)) {
             run(logs.stream()
-                    .map(log -> new LogReplay(walnut, origins, scopes, histories, log, target))
+                    .map(log -> new LogReplay(walnut, origins, scopes, histories, warnings, log, target))
                     .toList());
-        } finally {
-            warnOfDoubts(); // another run does not return to these letters
-        }
-    }
-
-    private void warnOfDoubts() {
-        if (doubtful > 0) {
-            warn("letters from before the upgrade to 0.6.0 was finalized, which could not be checked for a later seek: "
-                    + doubtful);
-        }
-        if (tooManyLetters) {
-            warn("there are too many letters to compare, so a record that has failed twice may be appended twice");
-        }
-        if (identical > 0) {
-            warn("records that are identical to earlier ones of this run, and count as further events: " + identical);
-        }
-        if (unchecked > 0) {
-            warn("letters that could not be compared with their records, which are gone or not readable: " + unchecked);
         }
     }
 
@@ -149,6 +135,7 @@ final class GroupReplayCommand extends LetterCommand {
         private final LetterOrigins origins;
         private final HistoryScopes scopes;
         private final TargetHistories histories;
+        private final ReplayWarnings warnings;
         private final RelatedLogs related;
         private final @Nullable PartitionedLog target;
         private final Map<String, CopiedLetters> copiedLetters = new HashMap<>();
@@ -160,12 +147,14 @@ final class GroupReplayCommand extends LetterCommand {
                 LetterOrigins origins,
                 HistoryScopes scopes,
                 TargetHistories histories,
+                ReplayWarnings warnings,
                 LogDetails log,
                 @Nullable PartitionedLog target) {
             super(walnut, log);
             this.origins = origins;
             this.scopes = scopes;
             this.histories = histories;
+            this.warnings = warnings;
             this.related = new RelatedLogs(positions, moves, sources);
             this.target = target;
         }
@@ -184,11 +173,11 @@ final class GroupReplayCommand extends LetterCommand {
             }
             checkMovesUnderOtherNames(letter, stored);
             if (moves.mayHaveUnknownMove(letter, stored)) {
-                checkUnknownMoves();
+                checkUnknownMoves(original);
             }
             requireNoLaterLookalike(letter, stored);
             if (comparedLog(original).isPresent() && !histories.isFirstOfItsKind(original.record)) {
-                checkIdentical();
+                checkIdentical(original);
             }
             if (pending.size() == STEP_RECORDS || pendingBytes + original.sizeBytes() > STEP_BYTES) {
                 flush(stored.offset());
@@ -209,20 +198,20 @@ final class GroupReplayCommand extends LetterCommand {
         }
 
         /** Nothing shows whether the group was moved back. A person must decide; a program keeps the effect of earlier releases. */
-        private void checkUnknownMoves() throws BadLetterException {
+        private void checkUnknownMoves(Original original) throws BadLetterException {
             if (terminal.interactive()) {
                 requireEvenIfProcessed();
             } else if (!evenIfProcessed) {
-                doubtful++;
+                original.doubts.add(Doubt.UNKNOWN_MOVE);
             }
         }
 
         /** Two records of a log for retries may be copies of one event. As for unknown moves, a person must decide. */
-        private void checkIdentical() throws BadLetterException {
+        private void checkIdentical(Original original) throws BadLetterException {
             if (terminal.interactive() || skippedReasons.contains(SkipReasons.MAYBE_IN_HISTORY)) {
                 throw mayBeInHistory("an earlier letter of this run has an identical record", "it is another event");
             }
-            identical++;
+            original.doubts.add(Doubt.IDENTICAL);
         }
 
         /** The letter's log may have been undeleted or restored as the target, or as another log of the group. */
@@ -274,7 +263,7 @@ final class GroupReplayCommand extends LetterCommand {
                     || !moves.mayHaveUnknownMove(letter, stored)) {
                 super.checkUncompared(letter, stored);
             }
-            tooManyLetters = true;
+            warnings.tooManyLetters();
         }
 
         private void requirePassed(String log, DeadLetter letter) throws BadLetterException {
@@ -409,7 +398,7 @@ final class GroupReplayCommand extends LetterCommand {
             }
             StoredRecord source = source(letter, stored).orElse(null);
             if (source == null) {
-                unchecked++;
+                inLetter.doubts.add(Doubt.RECORD_GONE);
                 return inLetter;
             }
             boolean compacted = destination(letter.log(), source.record())
@@ -444,8 +433,8 @@ final class GroupReplayCommand extends LetterCommand {
         }
 
         /**
-         * The fewer keys a step has, the less likely is a write to one of them between the comparison and the append. Without versions, a
-         * condition covers only one key.
+         * The fewer keys a step has, the less likely is a write to one of them between the comparison and the append. Without versions, each
+         * record is appended alone.
          */
         private void appendOrHalve(List<Original> records, long next) throws IOException {
             if (records.size() == 1) {
@@ -453,7 +442,7 @@ final class GroupReplayCommand extends LetterCommand {
                 return;
             }
             try {
-                if (dryRun || !comparedVersions(records).contains(TargetHistories.NO_VERSION)) {
+                if (!comparedVersions(records).contains(TargetHistories.NO_VERSION)) {
                     append(records, next);
                     return;
                 }
@@ -481,7 +470,7 @@ final class GroupReplayCommand extends LetterCommand {
                                             move(next))) {
                         throw e;
                     }
-                    advance(next, 1, sizes(appends));
+                    replayed(List.of(original), appends, next);
                 }
             } catch (WalnutException.RecordTooLarge | WalnutException.OffsetTrimmed e) {
                 skip(original.letterOffset, e);
@@ -493,11 +482,13 @@ final class GroupReplayCommand extends LetterCommand {
                 try {
                     append(List.of(original), next);
                     return;
-                } catch (WalnutException.KeyMismatch e) {
+                } catch (WalnutException.KeyMismatch | WalnutException.OffsetMismatch e) {
                     if (attempt == MAX_COMPARISONS) {
-                        throw new BadInputException(
-                                "the history in '" + to + "' for " + describe(original.letterOffset)
-                                        + " changes faster than it can be compared; run the command again while the writers of that key pause");
+                        String remedy = e instanceof WalnutException.KeyMismatch
+                                ? "run the command again while the writers of that key pause"
+                                : "finalize the upgrade to 0.6.0, or run the command again while the writers of that log pause";
+                        throw new BadInputException("the history in '" + to + "' for " + describe(original.letterOffset)
+                                + " changes faster than it can be compared; " + remedy);
                     }
                 }
             }
@@ -522,27 +513,49 @@ final class GroupReplayCommand extends LetterCommand {
         private void append(List<Original> records, long next) throws BadInputException {
             List<LogAppend> appends = split(records);
             List<Record> contents = records.stream().map(Original::record).toList();
+            Collection<String> versions = comparedVersions(records);
+            List<LogAppend> guarded = appends;
+            if (versions.contains(TargetHistories.NO_VERSION)) {
+                guarded = List.of(atUnchangedEnd(Objects.requireNonNull(Iterables.getOnlyElement(records))));
+            } else if (to != null && !versions.isEmpty()) {
+                guarded = List.of(
+                        new LogAppend(to, AppendCondition.keyUnchanged(versions.toArray(String[]::new)), contents));
+            }
             if (!dryRun) {
-                Collection<String> versions = comparedVersions(records);
                 try {
-                    List<Appended> _ = walnut.appendAll(
-                            to == null || versions.isEmpty()
-                                    ? appends
-                                    : List.of(new LogAppend(to, condition(versions, contents), contents)),
-                            move(next));
+                    List<Appended> _ = walnut.appendAll(guarded, move(next));
                 } catch (WalnutException.KeyMismatch e) {
                     contents.forEach(histories::mayHaveChanged);
                     throw e;
                 }
                 contents.forEach(histories::appended);
             }
-            advance(next, records.size(), sizes(appends));
+            replayed(records, appends, next);
         }
 
-        private AppendCondition condition(Collection<String> versions, List<Record> records) {
-            return versions.contains(TargetHistories.NO_VERSION)
-                    ? histories.offsetCondition(Objects.requireNonNull(Iterables.getOnlyElement(records)))
-                    : AppendCondition.keyUnchanged(versions.toArray(String[]::new));
+        private void replayed(List<Original> records, List<LogAppend> appends, long next) {
+            advance(next, records.size(), sizes(appends));
+            records.forEach(each -> warnings.replayedDespite(each.doubts));
+        }
+
+        /**
+         * Guards an append without the version of its key. A key's offset would not do, because a key that was written and deleted has none.
+         * The end of one log covers the whole history only if every replay appends that key to the same log.
+         */
+        private LogAppend atUnchangedEnd(Original original) throws BadInputException {
+            String log = comparedLog(original).orElseThrow();
+            AppendCondition end = AppendCondition.endsAt(walnut.describe(log));
+            histories.mayHaveChanged(original.record);
+            var _ = comparedVersions(List.of(original));
+            String home = scopes.currentLogOfKey(log, original.record.key().orElseThrow());
+            if (!home.equals(log)) {
+                String common = scopes.of(log).name();
+                throw new BadInputException("the key of " + describe(original.letterOffset) + " belongs in '" + home
+                        + "'. Until the upgrade to 0.6.0 is finalized, an append to '" + log
+                        + "' cannot rule out that another replay has just stored the record; finalize the upgrade, or replay with --to "
+                        + common + ", or add --force while no other replay writes there. " + FORCE_WARNING);
+            }
+            return new LogAppend(log, end, List.of(original.record));
         }
 
         private Collection<String> comparedVersions(List<Original> records) throws BadInputException {
@@ -555,7 +568,7 @@ final class GroupReplayCommand extends LetterCommand {
                             .versionWithout(scopes.of(log.get()), each.record, letter)
                             .orElseThrow(() -> new BadInputException("a record like that of " + letter
                                     + " has just been appended to '" + to
-                                    + "', perhaps by the replay of another group; run the command again"));
+                                    + "', perhaps by another replay; run the command again"));
                     versions.putIfAbsent(ByteBuffer.wrap(each.record.key().orElseThrow()), version);
                 }
             }

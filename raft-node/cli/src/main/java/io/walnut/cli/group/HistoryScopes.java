@@ -80,6 +80,16 @@ final class HistoryScopes {
         };
     }
 
+    /** Returns which of the logs that share the histories of a log gets a key. It asks each time, because a topic can grow. */
+    String currentLogOfKey(String log, byte[] key) {
+        Scope scope = of(log);
+        if (scope.kind != Kind.TOPIC && scope.kind != Kind.NUMBERED) {
+            return log;
+        }
+        List<String> logs = walnut.partitioned(scope.name).logs();
+        return logs.get(PartitionedLog.partitionOf(key, logs.size()));
+    }
+
     private boolean isKnownToBeSeparate(String log) {
         return separate.computeIfAbsent(log, name -> {
             var details = RawDetails.of(walnut, name);

@@ -10,8 +10,6 @@ import com.google.common.hash.HashCode;
 import com.google.common.hash.Hasher;
 import com.google.common.hash.Hashing;
 import io.walnut.cli.output.BadInputException;
-import io.walnut.client.AppendCondition;
-import io.walnut.client.KeyHistory;
 import io.walnut.client.KeyHistoryReader;
 import io.walnut.client.Record;
 import io.walnut.client.TopicRecord;
@@ -20,7 +18,6 @@ import io.walnut.client.WalnutException;
 import io.walnut.text.Printable;
 import java.nio.ByteBuffer;
 import java.util.HashSet;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -55,11 +52,6 @@ final class TargetHistories {
         boolean isComplete = true;
         boolean isStale = true;
         String version = NO_VERSION;
-        AppendCondition offsetCondition;
-
-        History(byte[] key) {
-            offsetCondition = AppendCondition.keyAbsent(key);
-        }
     }
 
     private final Cache<ByteBuffer, History> byKey = CacheBuilder.newBuilder()
@@ -101,11 +93,6 @@ final class TargetHistories {
         }
     }
 
-    /** Returns the condition that the newest record of a key is where it was, for a record that has just been compared. */
-    AppendCondition offsetCondition(Record record) {
-        return cached(record).orElseThrow().offsetCondition;
-    }
-
     /** Notes that this run is to append a record that it has just compared, and returns false if it has had an identical one. */
     boolean isFirstOfItsKind(Record record) {
         return cached(record).map(history -> history.own.add(content(record))).orElse(true);
@@ -135,11 +122,10 @@ final class TargetHistories {
             throw new NotComparableException(
                     "'" + deleted.get() + "' is deleted, and may return with it", "undelete that log");
         }
-        History history =
-                Objects.requireNonNullElseGet(byKey.getIfPresent(ByteBuffer.wrap(key)), () -> new History(key));
+        History history = Objects.requireNonNullElseGet(byKey.getIfPresent(ByteBuffer.wrap(key)), History::new);
         if (history.isStale) {
             try {
-                readNewRecords(walnut.history(target.name(), key).readBackwards(), key, history);
+                readNewRecords(walnut.history(target.name(), key).readBackwards(), history);
             } catch (WalnutException.PermissionDenied e) {
                 throw notReadable();
             } catch (WalnutException.InvalidRequest e) {
@@ -151,15 +137,13 @@ final class TargetHistories {
         return history;
     }
 
-    private static void readNewRecords(KeyHistoryReader reader, byte[] key, History history) {
+    private static void readNewRecords(KeyHistoryReader reader, History history) {
         Optional<Map.Entry<String, Long>> known = history.newest;
-        history.offsetCondition = AppendCondition.keyAbsent(key);
         int count = 0;
         for (TopicRecord each : reader) {
             var place = Optional.of(Map.entry(each.log(), each.record().offset()));
             if (count == 0) {
                 history.newest = place;
-                history.offsetCondition = AppendCondition.keyUnchanged(key, KeyHistory.newest(List.of(each)));
             }
             if (place.equals(known)) {
                 break;
@@ -178,8 +162,13 @@ final class TargetHistories {
     }
 
     private static HashCode content(Record record) {
-        Hasher hasher =
-                Hashing.murmur3_128().newHasher().putInt(record.value().length).putBytes(record.value());
+        Hasher hasher = Hashing.murmur3_128()
+                .newHasher()
+                .putInt(record.value().length)
+                .putBytes(record.value())
+                .putBoolean(record.isDelete())
+                .putBoolean(record.time().isPresent());
+        record.time().ifPresent(time -> hasher.putLong(time.toEpochMilli()));
         LetterOrigins.headers(record)
                 .forEach(header -> hasher.putInt(header.getKey().length())
                         .putUnencodedChars(header.getKey())

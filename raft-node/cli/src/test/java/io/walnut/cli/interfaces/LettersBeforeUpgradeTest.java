@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.walnut.cli.WalnutCli;
 import io.walnut.cli.output.Terminal;
 import io.walnut.client.LogSettings;
+import io.walnut.client.PartitionedLog;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.client.Worker;
@@ -27,6 +28,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Until an upgrade is finalized, the cluster does not store that a group was moved back. */
@@ -109,27 +111,27 @@ class LettersBeforeUpgradeTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"store", "topic", "topic/1", "numbered", "numbered/1"})
-    void twoGroupsThatReplayAtOnceStoreEachEventOnce(String target, @TempDir Path directory) throws Exception {
+    @CsvSource({"store, store", "topic, topic", "topic/1, topic", "numbered, numbered", "numbered, numbered/0"})
+    void twoGroupsThatReplayAtOnceStoreEachEventOnce(String first, String second, @TempDir Path directory)
+            throws Exception {
         var golden = new GoldenNode(directory, "0.5.0");
         try (Node _ = golden.start(Map.of());
                 Walnut walnut = golden.client().build()) {
-            LogSettings indexed = LogSettings.KEEP_ALL.withIndexKeys(true);
-            List.of("store", "numbered/0", "numbered/1").forEach(log -> walnut.createLog(log, indexed));
-            walnut.partitioned("topic").create(2, indexed);
-            walnut.createLog("jobs");
-            walnut.createLog("dead");
+            createTargets(walnut);
+            // A key that has been deleted looks like one that has never been written.
             walnut.append(
                     "jobs",
                     IntStream.range(0, 60)
-                            .mapToObj(number -> Record.of(new byte[] {(byte) (number % 7)}, new byte[] {(byte) number}))
+                            .mapToObj(number -> number % 3 == 0
+                                    ? Record.of(new byte[] {(byte) (number % 7)}, new byte[] {(byte) number})
+                                    : Record.delete(new byte[] {(byte) (10 + number)}))
                             .toArray(Record[]::new));
             failUntil(walnut, "a", "jobs", 60);
             failUntil(walnut, "b", "jobs", 120);
 
-            List<String> commands = Stream.of("a", "b")
-                    .map(group -> "group replay " + group + " dead --to " + target
-                            + " --skip-reason history --skip-reason maybe-in-history")
+            List<String> commands = Stream.of("a dead --to " + first, "b dead --to " + second)
+                    .map(arguments ->
+                            "group replay " + arguments + " --skip-reason history --skip-reason maybe-in-history")
                     .toList();
             try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
                 commands.forEach(command -> threads.execute(() -> run(golden, false, command)));
@@ -137,13 +139,48 @@ class LettersBeforeUpgradeTest {
             List<String> outputs = commands.stream()
                     .map(command -> run(golden, false, command))
                     .toList();
-            assertThat(walnut.partitioned(target).logs().stream()
+            assertThat(walnut.partitioned(first.replaceFirst("/.*", "")).logs().stream()
                             .mapToLong(log -> walnut.describe(log).endOffset())
                             .sum())
                     .as("%s", outputs)
                     .isEqualTo(60);
             assertThat(walnut.hasStateVersion(6)).isFalse();
         }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"topic", "numbered"})
+    void aKeyGoesOnlyToItsOwnPartitionUntilTheUpgradeIsFinalized(String target, @TempDir Path directory)
+            throws Exception {
+        var golden = new GoldenNode(directory, "0.5.0");
+        try (Node _ = golden.start(Map.of());
+                Walnut walnut = golden.client().build()) {
+            createTargets(walnut);
+            byte[] key = {1};
+            String other = target + "/" + (1 - PartitionedLog.partitionOf(key, 2));
+            walnut.append("jobs", Record.of(key, new byte[1]));
+            failUntil(walnut, "jobs", 1);
+
+            String replay = "group replay g dead --to " + other;
+            for (String command : List.of(replay + " --dry-run", replay)) {
+                assertThat(run(golden, false, command))
+                        .contains("finalize the upgrade", "--to " + target + ",")
+                        .doesNotContain("could not be checked");
+            }
+            assertThat(walnut.describe(other).endOffset()).isZero();
+
+            run(golden, false, "upgrade finalize");
+            assertThat(run(golden, false, replay)).contains("could not be checked for a later seek: 1");
+            assertThat(walnut.describe(other).endOffset()).isOne();
+        }
+    }
+
+    private static void createTargets(Walnut walnut) {
+        LogSettings indexed = LogSettings.KEEP_ALL.withIndexKeys(true);
+        List.of("store", "numbered/0", "numbered/1").forEach(log -> walnut.createLog(log, indexed));
+        walnut.partitioned("topic").create(2, indexed);
+        walnut.createLog("jobs");
+        walnut.createLog("dead");
     }
 
     private static void failUntil(Walnut walnut, String log, int letters) throws Exception {

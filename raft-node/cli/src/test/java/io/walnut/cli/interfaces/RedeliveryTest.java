@@ -769,6 +769,26 @@ class RedeliveryTest {
     }
 
     @Test
+    void aDeleteOrAnotherEventTimeMakesAnotherRecord() {
+        walnut.createLog("unlike");
+        walnut.append(
+                "unlike",
+                record(""),
+                Record.delete(KEY),
+                record("tick"),
+                record("tick").withTime(Instant.EPOCH),
+                record("tick").withTime(Instant.ofEpochSecond(1)));
+        failAll("unlike");
+        walnut.createLog("unlike.store", LogSettings.KEEP_ALL.withIndexKeys(true));
+        ports.cli("", "group replay unlike unlike.dead --to unlike.store --skip-reason maybe-in-history");
+        assertThat(values("unlike.store")).containsExactly("", "", "tick", "tick", "tick");
+
+        walnut.commitCursor("unlike.dead", "replay/unlike", 0);
+        ports.cli("", "group replay unlike unlike.dead --to unlike.store --skip-reason maybe-in-history");
+        assertThat(values("unlike.store")).hasSize(5);
+    }
+
+    @Test
     void aReplayGetsPastAWriterOfTheSameKeys() throws Exception {
         walnut.partitioned("busy").create(3, LogSettings.KEEP_ALL.withIndexKeys(true));
         walnut.createLog("busy.inbox");
