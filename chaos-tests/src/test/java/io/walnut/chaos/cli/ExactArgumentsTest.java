@@ -61,6 +61,9 @@ class ExactArgumentsTest {
             "chaos run --faults",
             "chaos run --faults-among");
 
+    /** These are strings, but accept only words of Walnut's own. */
+    private static final Set<String> KEYWORDS = Set.of("group redeliver --skip-reason", "group replay --skip-reason");
+
     private final CommandLine walnut = WalnutCli.commandLine();
     private final Set<Object> checkedFields = new HashSet<>();
 
@@ -71,6 +74,7 @@ class ExactArgumentsTest {
                         command.getCommandSpec().qualifiedName(),
                         () -> command.getCommandSpec().args().stream()
                                 .filter(argument -> isText(argument) && !LISTS.contains(name(argument)))
+                                .filter(argument -> !KEYWORDS.contains(name(argument)))
                                 .forEach(this::check)));
     }
 
