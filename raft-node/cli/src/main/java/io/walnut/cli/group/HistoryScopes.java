@@ -6,14 +6,17 @@ import io.walnut.client.LogSettings;
 import io.walnut.client.PartitionedLog;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
-import io.walnut.wal.logs.LogName;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /** Tells which logs keep the histories of their keys, and which of them share those. It asks the cluster once for each name. */
 final class HistoryScopes {
+    private static final Pattern NUMBERED_NAME = Pattern.compile("(.*)/(0|[1-9][0-9]{0,4})");
+
     private final Walnut walnut;
     private final Map<String, LogSettings> settings = new HashMap<>();
     private final Map<String, Boolean> separate = new HashMap<>();
@@ -65,11 +68,12 @@ final class HistoryScopes {
     }
 
     Scope of(String log) {
-        int number = LogName.partitionNumber(log);
-        if (number < 0) {
+        Matcher name = NUMBERED_NAME.matcher(log);
+        if (!name.matches()) {
             return single(log);
         }
-        Scope common = byCommonName.computeIfAbsent(LogName.parent(log), this::describe);
+        int number = Integer.parseInt(name.group(2));
+        Scope common = byCommonName.computeIfAbsent(name.group(1), this::describe);
         return switch (common.kind) {
             case HIDDEN ->
                 isKnownToBeSeparate(log)
@@ -123,6 +127,7 @@ final class HistoryScopes {
 
     /** Returns the name of a log without its number, if it has one. */
     static String commonName(String log) {
-        return LogName.partitionNumber(log) < 0 ? log : LogName.parent(log);
+        Matcher name = NUMBERED_NAME.matcher(log);
+        return name.matches() ? name.group(1) : log;
     }
 }
