@@ -209,7 +209,9 @@ final class GroupReplayCommand extends LetterCommand {
         /** Two records of a log for retries may be copies of one event. As for unknown moves, a person must decide. */
         private void checkIdentical(Original original) throws BadLetterException {
             if (terminal.interactive() || skippedReasons.contains(SkipReasons.MAYBE_IN_HISTORY)) {
-                throw mayBeInHistory("an earlier letter of this run has an identical record", "it is another event");
+                throw mayBeInHistory(
+                        "an earlier letter of this run has an identical record, apart from any event time",
+                        "it is another event");
             }
             original.doubts.add(Doubt.IDENTICAL);
         }
@@ -338,7 +340,7 @@ final class GroupReplayCommand extends LetterCommand {
                     .isEmpty()) {
                 throw mayBeInHistory(
                         "the history of its key in '" + scope.name()
-                                + "' already has an identical record, which an earlier replay may have copied",
+                                + "' already has an identical record, apart from any event time, which an earlier replay may have copied",
                         "it is another event");
             }
             if (scope.logs().stream().anyMatch(log -> related.isUnclearIfHeld(log, letter, stored, record))) {
@@ -484,11 +486,15 @@ final class GroupReplayCommand extends LetterCommand {
                     return;
                 } catch (WalnutException.KeyMismatch | WalnutException.OffsetMismatch e) {
                     if (attempt == MAX_COMPARISONS) {
-                        String remedy = e instanceof WalnutException.KeyMismatch
-                                ? "run the command again while the writers of that key pause"
-                                : "finalize the upgrade to 0.6.0, or run the command again while the writers of that log pause";
-                        throw new BadInputException("the history in '" + to + "' for " + describe(original.letterOffset)
-                                + " changes faster than it can be compared; " + remedy);
+                        throw new BadInputException(
+                                e instanceof WalnutException.KeyMismatch
+                                        ? "the history in '" + to + "' for " + describe(original.letterOffset)
+                                                + " changes faster than it can be compared; run the command again while the writers of that key pause"
+                                        : "until the upgrade to 0.6.0 is finalized, " + describe(original.letterOffset)
+                                                + " can be replayed into '" + to
+                                                + "' only while that log has no other writer and no open transaction ("
+                                                + e.getMessage()
+                                                + "); finalize the upgrade, or run the command again while its writers pause");
                     }
                 }
             }
@@ -550,10 +556,14 @@ final class GroupReplayCommand extends LetterCommand {
             String home = scopes.currentLogOfKey(log, original.record.key().orElseThrow());
             if (!home.equals(log)) {
                 String common = scopes.of(log).name();
-                throw new BadInputException("the key of " + describe(original.letterOffset) + " belongs in '" + home
-                        + "'. Until the upgrade to 0.6.0 is finalized, an append to '" + log
-                        + "' cannot rule out that another replay has just stored the record; finalize the upgrade, or replay with --to "
-                        + common + ", or add --force while no other replay writes there. " + FORCE_WARNING);
+                throw new BadInputException(
+                        common.equals(to)
+                                ? "'" + to + "' has changed its number of partitions; run the command again"
+                                : "until the upgrade to 0.6.0 is finalized, an append to '" + log
+                                        + "' cannot rule out that another replay has just stored the record of "
+                                        + describe(original.letterOffset) + " in '" + home
+                                        + "', which shares its histories; finalize the upgrade, or add --force while no other replay writes there. "
+                                        + FORCE_WARNING);
             }
             return new LogAppend(log, end, List.of(original.record));
         }

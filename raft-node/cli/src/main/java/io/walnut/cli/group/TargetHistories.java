@@ -161,14 +161,13 @@ final class TargetHistories {
         history.isStale = false;
     }
 
+    /** Leaves out the event time, because a Kafka client gives its copy of a record one of its own. */
     private static HashCode content(Record record) {
         Hasher hasher = Hashing.murmur3_128()
                 .newHasher()
                 .putInt(record.value().length)
                 .putBytes(record.value())
-                .putBoolean(record.isDelete())
-                .putBoolean(record.time().isPresent());
-        record.time().ifPresent(time -> hasher.putLong(time.toEpochMilli()));
+                .putBoolean(record.isDelete());
         LetterOrigins.headers(record)
                 .forEach(header -> hasher.putInt(header.getKey().length())
                         .putUnencodedChars(header.getKey())

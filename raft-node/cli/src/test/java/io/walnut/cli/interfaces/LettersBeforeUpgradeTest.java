@@ -164,7 +164,7 @@ class LettersBeforeUpgradeTest {
             String replay = "group replay g dead --to " + other;
             for (String command : List.of(replay + " --dry-run", replay)) {
                 assertThat(run(golden, false, command))
-                        .contains("finalize the upgrade", "--to " + target + ",")
+                        .contains("finalize the upgrade", "shares its histories")
                         .doesNotContain("could not be checked");
             }
             assertThat(walnut.describe(other).endOffset()).isZero();

@@ -769,23 +769,13 @@ class RedeliveryTest {
     }
 
     @Test
-    void aDeleteOrAnotherEventTimeMakesAnotherRecord() {
+    void aDeleteMakesAnotherRecordButAnEventTimeDoesNot() {
         walnut.createLog("unlike");
-        walnut.append(
-                "unlike",
-                record(""),
-                Record.delete(KEY),
-                record("tick"),
-                record("tick").withTime(Instant.EPOCH),
-                record("tick").withTime(Instant.ofEpochSecond(1)));
+        walnut.append("unlike", record(""), Record.delete(KEY), record("paid").withTime(Instant.EPOCH));
         failAll("unlike");
-        walnut.createLog("unlike.store", LogSettings.KEEP_ALL.withIndexKeys(true));
+        create("unlike.store", LogSettings.KEEP_ALL.withIndexKeys(true), "paid");
         ports.cli("", "group replay unlike unlike.dead --to unlike.store --skip-reason maybe-in-history");
-        assertThat(values("unlike.store")).containsExactly("", "", "tick", "tick", "tick");
-
-        walnut.commitCursor("unlike.dead", "replay/unlike", 0);
-        ports.cli("", "group replay unlike unlike.dead --to unlike.store --skip-reason maybe-in-history");
-        assertThat(values("unlike.store")).hasSize(5);
+        assertThat(values("unlike.store")).containsExactly("paid", "", "");
     }
 
     @Test
