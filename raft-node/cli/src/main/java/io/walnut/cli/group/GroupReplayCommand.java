@@ -546,25 +546,18 @@ final class GroupReplayCommand extends LetterCommand {
 
         /**
          * Guards an append without the version of its key. A key's offset would not do, because a key that was written and deleted has none.
-         * The end of one log covers the whole history only if every replay appends that key to the same log.
          */
         private LogAppend atUnchangedEnd(Original original) throws BadInputException {
             String log = comparedLog(original).orElseThrow();
+            HistoryScopes.Scope scope = scopes.of(log);
+            if (scope.maySpanLogs()) {
+                throw new BadInputException("the histories of '" + scope.name()
+                        + "' can span several logs, so until the upgrade to 0.6.0 is finalized, an append cannot rule out that another replay has just stored its record; finalize the upgrade, or add --force while no other replay writes there. "
+                        + FORCE_WARNING);
+            }
             AppendCondition end = AppendCondition.endsAt(walnut.describe(log));
             histories.mayHaveChanged(original.record);
             var _ = comparedVersions(List.of(original));
-            String home = scopes.currentLogOfKey(log, original.record.key().orElseThrow());
-            if (!home.equals(log)) {
-                String common = scopes.of(log).name();
-                throw new BadInputException(
-                        common.equals(to)
-                                ? "'" + to + "' has changed its number of partitions; run the command again"
-                                : "until the upgrade to 0.6.0 is finalized, an append to '" + log
-                                        + "' cannot rule out that another replay has just stored the record of "
-                                        + describe(original.letterOffset) + " in '" + home
-                                        + "', which shares its histories; finalize the upgrade, or add --force while no other replay writes there. "
-                                        + FORCE_WARNING);
-            }
             return new LogAppend(log, end, List.of(original.record));
         }
 

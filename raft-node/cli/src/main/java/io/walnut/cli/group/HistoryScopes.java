@@ -44,6 +44,11 @@ final class HistoryScopes {
         boolean mayBeTopic() {
             return kind == Kind.TOPIC || kind == Kind.HIDDEN;
         }
+
+        /** A topic with one partition counts, because it can grow. */
+        boolean maySpanLogs() {
+            return mayBeTopic() || kind == Kind.NUMBERED;
+        }
     }
 
     HistoryScopes(Walnut walnut) {
@@ -82,16 +87,6 @@ final class HistoryScopes {
             case SINGLE, HIDDEN_NUMBERED -> single(log);
             case NUMBERED, TOPIC -> number < common.logs.size() ? common : single(log);
         };
-    }
-
-    /** Returns which of the logs that share the histories of a log gets a key. It asks each time, because a topic can grow. */
-    String currentLogOfKey(String log, byte[] key) {
-        Scope scope = of(log);
-        if (scope.kind != Kind.TOPIC && scope.kind != Kind.NUMBERED) {
-            return log;
-        }
-        List<String> logs = walnut.partitioned(scope.name).logs();
-        return logs.get(PartitionedLog.partitionOf(key, logs.size()));
     }
 
     private boolean isKnownToBeSeparate(String log) {

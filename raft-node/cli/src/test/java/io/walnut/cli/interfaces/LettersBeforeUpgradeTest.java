@@ -7,7 +7,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.walnut.cli.WalnutCli;
 import io.walnut.cli.output.Terminal;
 import io.walnut.client.LogSettings;
-import io.walnut.client.PartitionedLog;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.client.Worker;
@@ -28,7 +27,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Until an upgrade is finalized, the cluster does not store that a group was moved back. */
@@ -110,10 +108,8 @@ class LettersBeforeUpgradeTest {
         }
     }
 
-    @ParameterizedTest
-    @CsvSource({"store, store", "topic, topic", "topic/1, topic", "numbered, numbered", "numbered, numbered/0"})
-    void twoGroupsThatReplayAtOnceStoreEachEventOnce(String first, String second, @TempDir Path directory)
-            throws Exception {
+    @Test
+    void twoGroupsThatReplayAtOnceStoreEachEventOnce(@TempDir Path directory) throws Exception {
         var golden = new GoldenNode(directory, "0.5.0");
         try (Node _ = golden.start(Map.of());
                 Walnut walnut = golden.client().build()) {
@@ -129,9 +125,9 @@ class LettersBeforeUpgradeTest {
             failUntil(walnut, "a", "jobs", 60);
             failUntil(walnut, "b", "jobs", 120);
 
-            List<String> commands = Stream.of("a dead --to " + first, "b dead --to " + second)
-                    .map(arguments ->
-                            "group replay " + arguments + " --skip-reason history --skip-reason maybe-in-history")
+            List<String> commands = Stream.of("a", "b")
+                    .map(group -> "group replay " + group
+                            + " dead --to store --skip-reason history --skip-reason maybe-in-history")
                     .toList();
             try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
                 commands.forEach(command -> threads.execute(() -> run(golden, false, command)));
@@ -139,40 +135,40 @@ class LettersBeforeUpgradeTest {
             List<String> outputs = commands.stream()
                     .map(command -> run(golden, false, command))
                     .toList();
-            assertThat(walnut.partitioned(first.replaceFirst("/.*", "")).logs().stream()
-                            .mapToLong(log -> walnut.describe(log).endOffset())
-                            .sum())
-                    .as("%s", outputs)
-                    .isEqualTo(60);
+            assertThat(walnut.describe("store").endOffset()).as("%s", outputs).isEqualTo(60);
             assertThat(walnut.hasStateVersion(6)).isFalse();
         }
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"topic", "numbered"})
-    void aKeyGoesOnlyToItsOwnPartitionUntilTheUpgradeIsFinalized(String target, @TempDir Path directory)
+    @ValueSource(strings = {"topic", "topic/1", "numbered", "numbered/1"})
+    void aReplayIntoHistoriesOfSeveralLogsNeedsAFinalizedUpgrade(String target, @TempDir Path directory)
             throws Exception {
         var golden = new GoldenNode(directory, "0.5.0");
         try (Node _ = golden.start(Map.of());
                 Walnut walnut = golden.client().build()) {
             createTargets(walnut);
-            byte[] key = {1};
-            String other = target + "/" + (1 - PartitionedLog.partitionOf(key, 2));
-            walnut.append("jobs", Record.of(key, new byte[1]));
+            walnut.append("jobs", Record.of(new byte[1], new byte[1]));
             failUntil(walnut, "jobs", 1);
 
-            String replay = "group replay g dead --to " + other;
+            String replay = "group replay g dead --to " + target;
             for (String command : List.of(replay + " --dry-run", replay)) {
                 assertThat(run(golden, false, command))
-                        .contains("finalize the upgrade", "shares its histories")
+                        .contains("finalize the upgrade", "can span several logs")
                         .doesNotContain("could not be checked");
             }
-            assertThat(walnut.describe(other).endOffset()).isZero();
+            assertThat(recordsIn(walnut, target)).isZero();
 
             run(golden, false, "upgrade finalize");
             assertThat(run(golden, false, replay)).contains("could not be checked for a later seek: 1");
-            assertThat(walnut.describe(other).endOffset()).isOne();
+            assertThat(recordsIn(walnut, target)).isOne();
         }
+    }
+
+    private static long recordsIn(Walnut walnut, String target) {
+        return walnut.partitioned(target).logs().stream()
+                .mapToLong(log -> walnut.describe(log).endOffset())
+                .sum();
     }
 
     private static void createTargets(Walnut walnut) {
