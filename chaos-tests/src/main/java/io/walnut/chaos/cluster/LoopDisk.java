@@ -66,7 +66,9 @@ final class LoopDisk {
         device = Commands.run("losetup", "--find", "--show", image.toString());
         // Without the option "discard": with it, an ext4 that is shut down discards the blocks of deleted files even
         // if the deletion is not durable and is undone at the next mount. No power cut does that.
-        Commands.run("mount", "-t", fileSystem, device, mountPoint.toString());
+        // XFS would refuse the id of a file system that another mount namespace still has from before the power cut.
+        String options = fileSystem.equals("xfs") ? "nouuid" : "defaults";
+        Commands.run("mount", "-t", fileSystem, "-o", options, device, mountPoint.toString());
     }
 
     /** Stops all writes to the disk. What the file system has only in memory is lost, including its journal. */

@@ -385,6 +385,33 @@ class NamespaceClusterTest {
         assertThat(receive("n2")).isEqualTo("still here");
     }
 
+    /** A container that starts, or a node of another run, takes a copy of all mounts. */
+    @Test
+    void powerReturnsAlthoughAnotherNamespaceStillHasTheDisk() throws Exception {
+        LoopDisk disk = LoopDisk.make("xfs", scratch.resolve("held.img"), scratch.resolve("held disk"));
+        Process holder = new ProcessBuilder("unshare", "-m", "sh", "-c", "echo; exec sleep 600").start();
+        try {
+            assertThat(holder.getInputStream().read()).isEqualTo('\n');
+            disk.cutPower();
+            disk.restorePower(false);
+            assertThat(Files.writeString(disk.directory().resolve("file"), "after"))
+                    .hasContent("after");
+        } finally {
+            holder.destroyForcibly().waitFor();
+            LoopDisk.unmount(disk.directory().toString());
+            for (String device : Commands.run(
+                            "losetup",
+                            "-nO",
+                            "NAME",
+                            "-j",
+                            scratch.resolve("held.img").toString())
+                    .lines()
+                    .toList()) {
+                Commands.run("losetup", "--detach", device);
+            }
+        }
+    }
+
     @Test
     void whatWasMadeBeforeAFailureIsGivenBack() throws Exception {
         Path directory = Files.createDirectories(scratch.resolve("spoiled"));
