@@ -12,18 +12,21 @@ import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.node.kafka.KafkaCluster;
+import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -45,12 +48,14 @@ import org.junit.jupiter.api.io.TempDir;
 /** Tiered storage in a cluster of three nodes, through gRPC and Kafka's clients. */
 @Tag("full")
 class TieredClusterTest {
+    private static Path root;
     private static Path store;
     private static KafkaCluster cluster;
     private static Walnut walnut;
 
     @BeforeAll
     static void start(@TempDir Path directory) throws Exception {
+        root = directory;
         store = Files.createDirectory(directory.resolve("store"));
         cluster = new KafkaCluster(
                 directory,
@@ -151,10 +156,8 @@ class TieredClusterTest {
     void theHistoryOfAKeyIncludesArchivedRecordsAndATrimWaitsForTheStore() throws Exception {
         byte[] key = {'k'};
         walnut.partitioned("ledger").create(2, LogSettings.KEEP_ALL.withIndexKeys(true));
-        walnut.append("ledger/0", Record.of(key, new byte[] {1}));
-        walnut.append("ledger/1", Record.of(key, new byte[] {2}));
-        assertThat(walnut.history("ledger", key).all())
-                .hasSize(2); // now indexed, so nothing brings the packs into the cache
+        appendAndAwaitKeyFiles("ledger/0", Record.of(key, new byte[] {1}));
+        appendAndAwaitKeyFiles("ledger/1", Record.of(key, new byte[] {2}));
         walnut.alter("ledger", LogSettings.UNCHANGED.withKeepLocalBytes(1));
         awaitArchived("ledger/0");
         awaitArchived("ledger/1");
@@ -296,6 +299,28 @@ class TieredClusterTest {
 
     private static void append(String log, String value) {
         walnut.append(log, Record.of(value.getBytes(StandardCharsets.UTF_8)));
+    }
+
+    /**
+     * Appends a record, and enough others for each node to write a key file at once. A node would otherwise write that file after the records
+     * have been archived, and reading them for it would put them into its cache.
+     */
+    private static void appendAndAwaitKeyFiles(String log, Record record) {
+        Record[] batch = new Record[1000];
+        Arrays.fill(batch, Record.of(new byte[1]));
+        batch[0] = record;
+        walnut.append(log, batch);
+        String glob = walnut.describe(log).id() + "-*.history";
+        for (String node : List.of("n1", "n2", "n3")) {
+            Path keys = root.resolve(node).resolve("keys");
+            await(node + " has a key file of " + log, () -> Files.isDirectory(keys) && hasFile(keys, glob));
+        }
+    }
+
+    private static boolean hasFile(Path directory, String glob) throws IOException {
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, glob)) {
+            return files.iterator().hasNext();
+        }
     }
 
     private static void awaitArchived(String log) {
