@@ -43,8 +43,11 @@ import picocli.CommandLine.Option;
             "All readers of those logs get them again; 'walnut group redeliver' avoids that. Each letter is used once."
         })
 final class GroupReplayCommand extends LetterCommand {
-    static final String FORCE_WARNING =
-            "With --force, no record of the run is compared with its history, so limit the run with --before-time. It includes --skip; with --dry-run, it lists the letters that it would skip";
+    static final String FORCE_EFFECTS =
+            "With --force, no record of the run is compared with its history, so limit the run with --before-time. It includes --skip; with --dry-run, it lists the letters that it would skip, except for those that are too large";
+
+    private static final String UNGUARDED_ADVICE = "add --force while no other replay writes there. " + FORCE_EFFECTS
+            + ". To keep the comparison, also add --skip-reason maybe-in-history";
 
     private static final int STEP_BYTES = 256 << 10;
     private static final int MAX_COMPARISONS = 100;
@@ -110,6 +113,11 @@ final class GroupReplayCommand extends LetterCommand {
     @Nullable
     String advice() {
         return force ? null : (to == null ? "replay into another log with --to, or " : "") + SKIP_ADVICE;
+    }
+
+    /** The letters that the operator wants to skip must be found, also with {@code --force}. */
+    private boolean comparesHistories() {
+        return !force || skippedReasons.contains(SkipReasons.MAYBE_IN_HISTORY);
     }
 
     private void requireHarmless(LogDetails source) throws BadInputException {
@@ -305,7 +313,7 @@ final class GroupReplayCommand extends LetterCommand {
                         "use 'walnut group redeliver' while the log has the record, or replay into another log with --to",
                         SkipReasons.HISTORY);
             }
-            if (!force) {
+            if (comparesHistories()) {
                 requireNoSuspectedRepeat(letter, stored, original.record, scopes.of(destination.get()));
             }
         }
@@ -367,7 +375,7 @@ final class GroupReplayCommand extends LetterCommand {
         private static BadLetterException mayBeInHistory(String doubt, String condition) {
             return new BadLetterException(
                     doubt,
-                    "replay into another log with --to, or add --force if " + condition + ". " + FORCE_WARNING,
+                    "replay into another log with --to, or add --force if " + condition + ". " + FORCE_EFFECTS,
                     SkipReasons.MAYBE_IN_HISTORY);
         }
 
@@ -503,16 +511,17 @@ final class GroupReplayCommand extends LetterCommand {
         /** The cluster itself copies a record that is above its limits, and that call has no condition. */
         private void requireNoCondition(Original original) throws BadInputException {
             Optional<String> log = comparedLog(original);
-            if (log.isPresent() && !scopes.isAboveLimit(log.get(), original.sizeBytes())) {
+            if (!force && log.isPresent() && !scopes.isAboveLimit(log.get(), original.sizeBytes())) {
                 throw new BadInputException("the record of " + describe(original.letterOffset)
                         + " is above the limits of the cluster, so it cannot be appended on the condition that its history in '"
-                        + to + "' is unchanged; add --force while no other replay writes there. " + FORCE_WARNING);
+                        + to + "' is unchanged; " + UNGUARDED_ADVICE);
             }
         }
 
         /** Returns the log that gets a record, if the record has been compared with its history there. */
         private Optional<String> comparedLog(Original original) {
-            return destination(original.target, original.record).filter(log -> !force && scopes.keepsHistory(log));
+            return destination(original.target, original.record)
+                    .filter(log -> comparesHistories() && scopes.keepsHistory(log));
         }
 
         /** Another writer, such as the replay of another group, must not add to a history between its comparison and the append. */
@@ -550,10 +559,10 @@ final class GroupReplayCommand extends LetterCommand {
         private LogAppend atUnchangedEnd(Original original) throws BadInputException {
             String log = comparedLog(original).orElseThrow();
             HistoryScopes.Scope scope = scopes.of(log);
-            if (scope.maySpanLogs()) {
+            if (!force && scope.maySpanLogs()) {
                 throw new BadInputException("the histories of '" + scope.name()
-                        + "' can span several logs, so until the upgrade to 0.6.0 is finalized, an append cannot rule out that another replay has just stored its record; finalize the upgrade, or add --force while no other replay writes there. "
-                        + FORCE_WARNING);
+                        + "' can span several logs, so until the upgrade to 0.6.0 is finalized, an append cannot rule out that another replay has just stored its record; finalize the upgrade, or "
+                        + UNGUARDED_ADVICE);
             }
             AppendCondition end = AppendCondition.endsAt(walnut.describe(log));
             histories.mayHaveChanged(original.record);

@@ -130,6 +130,8 @@ abstract class LetterCommand extends ClientCommand {
 
     /** Runs the passes, and prints what they have done. */
     final void run(List<? extends Pass> passes) throws IOException {
+        requireOneDecision(evenIfProcessed, "--even-if-processed", SkipReasons.PROCESSED);
+        requireOneDecision(restored, "--restored", SkipReasons.RESTORED);
         try {
             for (Pass pass : passes) {
                 pass.run();
@@ -169,6 +171,13 @@ abstract class LetterCommand extends ClientCommand {
                         ? Joiner.on(", ").withKeyValueSeparator("=").join(targets)
                         : targets);
         client.output.print(terminal, fields);
+    }
+
+    private void requireOneDecision(boolean isGiven, String option, String skipReason) throws BadInputException {
+        if (isGiven && skippedReasons.contains(skipReason)) {
+            throw new BadInputException("found " + option + ", which uses the letters that --skip-reason " + skipReason
+                    + " passes over; expected only one of them");
+        }
     }
 
     final void warn(String text) {
@@ -353,8 +362,8 @@ abstract class LetterCommand extends ClientCommand {
                 }
             }
             flush(end);
-            if ((skipped + superseded > 0 || passesOtherGroups) && position < end && !dryRun) {
-                List<Appended> _ = walnut.appendAll(List.of(), move(end));
+            if (skipped + superseded > 0 || passesOtherGroups) {
+                passTo(end);
             }
         }
 
@@ -385,10 +394,11 @@ abstract class LetterCommand extends ClientCommand {
             recordsByLog.forEach((target, records) -> targets.merge(target, (long) records, Long::sum));
         }
 
-        /** Stores that the letters before a refused one have been skipped, so that the next run begins with that one. */
-        private void stopAt(long offset) {
-            if (skipped > 0 && position < offset && !dryRun) {
-                List<Appended> _ = walnut.appendAll(List.of(), move(offset));
+        /** Moves the cursor past letters without using them. */
+        private void passTo(long next) {
+            if (position < next && !dryRun) {
+                List<Appended> _ = walnut.appendAll(List.of(), move(next));
+                position = next;
             }
         }
 
@@ -396,18 +406,19 @@ abstract class LetterCommand extends ClientCommand {
             return "the letter at offset " + offset + " of '" + name + "'";
         }
 
+        /** Skips or refuses a letter. A skip is stored before it is reported, because the next run may have other options. */
         final void skip(long offset, Exception reason) throws BadInputException {
             String letter = describe(offset) + ": " + Printable.of(shortened(String.valueOf(reason.getMessage())));
             String advice = reason instanceof BadLetterException bad && bad.remedy != null ? bad.remedy : advice();
             String skipReason = reason instanceof BadLetterException bad ? bad.skipReason : "";
             if (advice != null && !(skipReason.isEmpty() ? skip : skippedReasons.contains(skipReason))) {
-                stopAt(offset);
                 throw new BadInputException("cannot " + verb + " " + letter + "; " + advice
                         + (skipReason.isEmpty()
                                 ? ""
                                 : ". To pass over such letters for good, add --skip-reason " + skipReason
                                         + "; with --dry-run, that lists them"));
             }
+            passTo(offset + 1);
             warn((dryRun ? "would skip " : "skipping ") + letter);
             skipped++;
         }

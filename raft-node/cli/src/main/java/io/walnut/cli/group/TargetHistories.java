@@ -89,7 +89,8 @@ final class TargetHistories {
             throw new BadInputException("cannot tell whether the record of " + letter + ", with the key "
                     + Printable.quoted(new String(record.key().orElseThrow(), UTF_8))
                     + ", is already in the histories of '" + target.name() + "', because " + e.getMessage()
-                    + ", or add --force if none of the records is there. " + GroupReplayCommand.FORCE_WARNING);
+                    + ", or use --force without --skip-reason maybe-in-history if none of the records is there. "
+                    + GroupReplayCommand.FORCE_EFFECTS);
         }
     }
 

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.walnut.cli.WalnutCli;
 import io.walnut.cli.output.Terminal;
 import io.walnut.client.LogSettings;
+import io.walnut.client.PartitionedLog;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
 import io.walnut.client.Worker;
@@ -27,6 +28,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Until an upgrade is finalized, the cluster does not store that a group was moved back. */
@@ -162,6 +164,33 @@ class LettersBeforeUpgradeTest {
             run(golden, false, "upgrade finalize");
             assertThat(run(golden, false, replay)).contains("could not be checked for a later seek: 1");
             assertThat(recordsIn(walnut, target)).isOne();
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "--skip-reason maybe-in-history --force, --force",
+        "--skip-reason maybe-in-history, --skip-reason maybe-in-history --force",
+        "--skip-reason maybe-in-history, --force"
+    })
+    void forceReplaysNoLetterThatIsToBeSkipped(String first, String second, @TempDir Path directory) throws Exception {
+        var golden = new GoldenNode(directory, "0.5.0");
+        try (Node _ = golden.start(Map.of());
+                Walnut walnut = golden.client().build()) {
+            createTargets(walnut);
+            Record stored = Record.of(new byte[] {1}, new byte[1]);
+            walnut.append("topic/" + PartitionedLog.partitionOf(new byte[] {1}, 2), stored);
+            walnut.append("jobs", Record.of(new byte[1])); // so that the copy has another offset than the original
+            walnut.commitCursor("jobs", "g", 1);
+            walnut.append("jobs", stored, Record.of(new byte[] {2}, new byte[1]));
+            failUntil(walnut, "jobs", 2);
+
+            String replay = "group replay g dead --to topic ";
+            assertThat(run(golden, false, replay + first)).contains("skipping the letter at offset 0");
+            run(golden, false, replay + second);
+
+            assertThat(walnut.history("topic", new byte[] {1}).all()).hasSize(1);
+            assertThat(walnut.history("topic", new byte[] {2}).all()).hasSize(1);
         }
     }
 

@@ -749,6 +749,25 @@ class RedeliveryTest {
                 .contains("cannot replay", "already has an identical record", "--skip-reason maybe-in-history");
         ports.cli("", replay + " --skip-reason maybe-in-history");
         assertThat(values("inbox.store")).containsExactly("paid");
+
+        ports.cli("", "group seek replay/inbox 0");
+        ports.cli("", replay + " --skip-reason maybe-in-history --force");
+        assertThat(values("inbox.store")).containsExactly("paid");
+    }
+
+    @Test
+    void oppositeDecisionsForTheSameLettersAreRefused() throws Exception {
+        create("undecided", LogSettings.KEEP_ALL, "paid");
+        failAll("undecided");
+        for (String verb : List.of("redeliver", "replay")) {
+            for (String options :
+                    List.of("--even-if-processed --skip-reason processed", "--restored --skip-reason restored")) {
+                assertThat(ports.run("", "group " + verb + " undecided undecided.dead " + options)
+                                .err())
+                        .contains("expected only one of them");
+            }
+        }
+        assertThat(walnut.cursor("undecided.dead", "replay/undecided")).isEmpty();
     }
 
     @Test
@@ -1096,8 +1115,11 @@ class RedeliveryTest {
         create("epic-retries", LogSettings.KEEP_ALL, "held");
         failAll("epic-retries");
 
-        String replay = "group replay epic-retries epic-retries.dead --to epic --skip-reason maybe-in-history";
-        assertThat(ports.run("", replay).err())
+        String replay = "group replay epic-retries epic-retries.dead --to epic";
+        assertThat(ports.run("", replay + " --skip-reason maybe-in-history --force")
+                        .err())
+                .contains("--force without --skip-reason maybe-in-history");
+        assertThat(ports.run("", replay + " --skip-reason maybe-in-history").err())
                 .contains(
                         "offset 0 of 'epic-retries.dead'",
                         "'key'",
