@@ -47,7 +47,7 @@ final class GroupReplayCommand extends LetterCommand {
             "With --force, no record of the run is compared with its history, so limit the run with --before-time. It includes --skip; with --dry-run, it lists the letters that it would skip, except for those that are too large";
 
     private static final String UNGUARDED_ADVICE = "add --force while no other replay writes there. " + FORCE_EFFECTS
-            + ". To keep the comparison, also add --skip-reason maybe-in-history";
+            + ". With --skip-reason maybe-in-history too, it compares, and skips each record that is identical to a stored one or to an earlier one of the run";
 
     private static final int STEP_BYTES = 256 << 10;
     private static final int MAX_COMPARISONS = 100;
@@ -207,7 +207,7 @@ final class GroupReplayCommand extends LetterCommand {
 
         /** Nothing shows whether the group was moved back. A person must decide; a program keeps the effect of earlier releases. */
         private void checkUnknownMoves(Original original) throws BadLetterException {
-            if (terminal.interactive()) {
+            if (terminal.interactive() || skippedReasons.contains(SkipReasons.PROCESSED)) {
                 requireEvenIfProcessed();
             } else if (!evenIfProcessed) {
                 original.doubts.add(Doubt.UNKNOWN_MOVE);

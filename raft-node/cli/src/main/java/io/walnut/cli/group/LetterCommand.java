@@ -406,7 +406,10 @@ abstract class LetterCommand extends ClientCommand {
             return "the letter at offset " + offset + " of '" + name + "'";
         }
 
-        /** Skips or refuses a letter. A skip is stored before it is reported, because the next run may have other options. */
+        /**
+         * Skips or refuses a letter. A skip is reported first, so that a signal cannot hide it. It is stored at once, because this run may stop at
+         * a later letter, and the next one may have other options.
+         */
         final void skip(long offset, Exception reason) throws BadInputException {
             String letter = describe(offset) + ": " + Printable.of(shortened(String.valueOf(reason.getMessage())));
             String advice = reason instanceof BadLetterException bad && bad.remedy != null ? bad.remedy : advice();
@@ -418,8 +421,8 @@ abstract class LetterCommand extends ClientCommand {
                                 : ". To pass over such letters for good, add --skip-reason " + skipReason
                                         + "; with --dry-run, that lists them"));
             }
-            passTo(offset + 1);
             warn((dryRun ? "would skip " : "skipping ") + letter);
+            passTo(offset + 1);
             skipped++;
         }
     }

@@ -180,8 +180,6 @@ class LettersBeforeUpgradeTest {
             createTargets(walnut);
             Record stored = Record.of(new byte[] {1}, new byte[1]);
             walnut.append("topic/" + PartitionedLog.partitionOf(new byte[] {1}, 2), stored);
-            walnut.append("jobs", Record.of(new byte[1])); // so that the copy has another offset than the original
-            walnut.commitCursor("jobs", "g", 1);
             walnut.append("jobs", stored, Record.of(new byte[] {2}, new byte[1]));
             failUntil(walnut, "jobs", 2);
 
@@ -226,6 +224,9 @@ class LettersBeforeUpgradeTest {
     private static void assertOnlyAScriptReplays(GoldenNode golden) {
         assertThat(run(golden, true, "group replay g dead")).contains("cannot replay", "--even-if-processed");
         assertThat(run(golden, false, "group replay g dead --dry-run")).contains("could not be checked", "jobs=1");
+        assertThat(run(golden, false, "group replay g dead --dry-run --skip-reason processed"))
+                .contains("would skip the letter at offset 0")
+                .doesNotContain("jobs=1");
     }
 
     private static String run(GoldenNode golden, boolean atTerminal, String command) {

@@ -756,6 +756,19 @@ class RedeliveryTest {
     }
 
     @Test
+    void anIdenticalRecordAtTheSameOffsetDoesNotMakeALogTheLettersOwn() throws Exception {
+        create("chance.store", LogSettings.KEEP_ALL.withIndexKeys(true), "paid");
+        awaitLaterTime();
+        create("chance", LogSettings.KEEP_ALL, "paid");
+        failAll("chance");
+
+        String replay = "group replay chance chance.dead --to chance.store";
+        assertThat(ports.run("", replay).err()).contains("cannot replay", "--skip-reason maybe-in-history");
+        ports.cli("", replay + " --force");
+        assertThat(values("chance.store")).containsExactly("paid", "paid");
+    }
+
+    @Test
     void oppositeDecisionsForTheSameLettersAreRefused() throws Exception {
         create("undecided", LogSettings.KEEP_ALL, "paid");
         failAll("undecided");
