@@ -178,9 +178,25 @@ public final class ModelTopics {
         boolean next = name.equals(parent(name) + "/" + before.size());
         return new Grounds()
                 .must(declared && !next, Result.Reason.TOPIC_CONFLICT)
+                .may(declared && next && mayRefuseLogsBehindGap(before), Result.Reason.TOPIC_CONFLICT)
                 .must(
                         declared && next && LogRules.conflict(withOwn(inherited(before), asked)),
                         Result.Reason.SETTINGS_CONFLICT);
+    }
+
+    /**
+     * partitions.md: a compacted or indexed topic from which records have been removed "refuses a new partition that would close the gap to an
+     * existing log with records". The rules for keys notice a missing refusal.
+     */
+    public boolean mayRefuseLogsBehindGap(List<ModelLog> partitions) {
+        String prefix = parent(partitions.getFirst().name) + "/";
+        return model.version() >= StateVersion.KEY_VERSIONS
+                && partitions.getFirst().findsKeys()
+                && Stream.iterate(partitions.size() + 1, number -> number + 1)
+                        .map(number -> model.find(prefix + number))
+                        .takeWhile(Optional::isPresent)
+                        .map(Optional::orElseThrow)
+                        .anyMatch(log -> log.start < log.end);
     }
 
     Grounds deletion(ModelLog log) {

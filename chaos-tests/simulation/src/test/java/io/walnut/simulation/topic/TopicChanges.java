@@ -165,7 +165,10 @@ public final class TopicChanges implements Activity {
                 ? !partitions.isEmpty()
                 : (number == 0 && exists(NAME)) || (declared && number > partitions.size());
         long requestId = random.nextLong();
-        if (calls.expect(
+        if (declared && number == partitions.size() && model.topics.mayRefuseLogsBehindGap(partitions)) {
+            client.say("tries to close the gap at " + name);
+            var _ = caller.call((node, call) -> node.service().logs().create(call, name, Map.of(), false, requestId));
+        } else if (calls.expect(
                 exists(name) ? Code.LOG_EXISTS : refused ? Code.REFUSED : null,
                 "creates the log " + name,
                 (service, call) -> service.logs().create(call, name, Map.of(), false, requestId))) {

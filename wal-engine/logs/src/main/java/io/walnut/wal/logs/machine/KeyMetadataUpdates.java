@@ -76,18 +76,22 @@ record KeyMetadataUpdates(AppliedPosition applied, LogsById byId, TopicTable top
     }
 
     /**
-     * Returns whether a topic may have lost the newest record of a key while a deleted log was not a part of it. Nothing has then marked the
+     * Returns whether a topic may have lost the newest record of a key while a log was not a part of it. Nothing has then marked the
      * older records in that log, so they would count again.
+     *
+     * @param wasPartition whether the log is deleted, and was a partition of any topic
      */
-    boolean hasForgottenWithout(LogState deleted, boolean wasPartition, List<LogState> topic) {
+    boolean hasForgottenWithout(LogState outside, boolean wasPartition, List<LogState> topic) {
         LogState first = topic.getFirst();
-        long deletedLsn = deleted.keyMetadata().generation();
-        String nameInTopic = LogName.parent(first.name()) + "/" + LogName.partitionNumber(deleted.name());
-        long leftLsn = wasPartition && deleted.name().equals(nameInTopic) ? deletedLsn : 0;
+        long deletedLsn = outside.keyMetadata().generation();
+        String nameInTopic = LogName.parent(first.name()) + "/" + LogName.partitionNumber(outside.name());
+        long leftLsn = wasPartition && outside.name().equals(nameInTopic) ? deletedLsn : 0;
+        boolean resized = wasPartition
+                ? first.keyMetadata().generation() > deletedLsn
+                : first.keyMetadata().deletedEnd() > 0;
         return tracks(first)
-                && deleted.startOffset() < deleted.endOffset()
-                && ((wasPartition && first.keyMetadata().generation() > deletedLsn)
-                        || topic.stream().anyMatch(log -> log.keyMetadata().forgottenLsn() > leftLsn));
+                && outside.startOffset() < outside.endOffset()
+                && (resized || topic.stream().anyMatch(log -> log.keyMetadata().forgottenLsn() > leftLsn));
     }
 
     void endVersions(LogState log) {

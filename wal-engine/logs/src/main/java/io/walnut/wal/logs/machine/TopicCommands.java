@@ -131,7 +131,8 @@ record TopicCommands(
     }
 
     /**
-     * Returns why a log cannot get this name, if it or the logs that would join the topic with it cannot get the topic's cursors and queues.
+     * Returns why a log cannot get this name, if it or the logs that would join the topic with it cannot get the topic's cursors and queues, or if
+     * those logs could give a key an older value back.
      *
      * @param existing the log if it has cursors already, or null for a new one
      */
@@ -149,9 +150,24 @@ record TopicCommands(
                 .takeWhile(log -> log != null && replaced == null)
                 .toList();
         return refuseGrowth(LogName.parent(name), topic, following.isEmpty() ? 0 : number + 1 + following.size())
+                .or(() -> refuseOlderValues(first, following))
                 .or(() -> Stream.concat(Stream.ofNullable(existing), following.stream())
                         .flatMap(log -> refuseCursors(LogName.parent(name), topic, log).stream())
                         .findFirst());
+    }
+
+    /** No removal from the topic has marked the older values in a log behind a gap. */
+    private Optional<Result> refuseOlderValues(@Nullable LogState first, List<LogState> joining) {
+        if (first == null || !first.topic().declared() || joining.isEmpty()) {
+            return Optional.empty();
+        }
+        List<LogState> partitions = partitionsOf(first);
+        return joining.stream()
+                .filter(log -> keyState.metadata.hasForgottenWithout(log, false, partitions))
+                .findFirst()
+                .flatMap(log -> refusal("log '" + log.name() + "' would join the topic '" + LogName.parent(log.name())
+                        + "', from which records have been removed, so a key could get an older value back, or a gap in its history;"
+                        + " delete that log first. To keep it, undelete it with --as, or as a partition with --force"));
     }
 
     /** Returns the writer epoch, cursors and queues that a log {@code NAME/0} gives the numbered logs behind it, if it returns under its own name. */
