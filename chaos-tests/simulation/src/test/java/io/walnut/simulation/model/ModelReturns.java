@@ -4,7 +4,7 @@ import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * Knows which sequences a log may refuse, because it cannot tell a retry from new records. "Idle producers" in docs/reference/errors.md says
@@ -70,13 +70,15 @@ public final class ModelReturns {
 
     /** Returns whether an append that begins at this sequence may be refused. */
     public boolean mayRefuseAppend(String log, long producerId, int epoch, long sequence) {
-        return wasUsed(log, producerId, epoch, sequence, batch -> mayBeDoubted(batch, ModelRecord.NEVER))
+        // A log accepts any sequence from a new producer, so it need not have had each of those "from before".
+        return reaching(log, producerId, epoch, sequence).anyMatch(batch -> mayBeDoubted(batch, ModelRecord.NEVER))
                 || model.partitionSince(log, -1).anyMatch(found -> found.producers.hasEndedAtRename(producerId, epoch));
     }
 
     /** Only a return in version 5 keeps a log from resolving an outcome. */
     public boolean mayRefuseResolve(String log, long producerId, int epoch, long sequence) {
-        return wasUsed(log, producerId, epoch, sequence, batch -> mayBeDoubted(batch, version5Index));
+        return reaching(log, producerId, epoch, sequence)
+                .anyMatch(batch -> batch.item.sequence() <= sequence && mayBeDoubted(batch, version5Index));
     }
 
     private boolean mayBeDoubted(Batch batch, long lastReturn) {
@@ -86,13 +88,12 @@ public final class ModelReturns {
                                 batch.index < absence.lowerEndpoint() && absence.upperEndpoint() <= lastReturn);
     }
 
-    private boolean wasUsed(String log, long producerId, int epoch, long sequence, Predicate<Batch> condition) {
+    /** Returns the batches of a producer that have this sequence or a later one. */
+    private Stream<Batch> reaching(String log, long producerId, int epoch, long sequence) {
         return batches.stream()
-                .anyMatch(batch -> batch.item.producerId() == producerId
+                .filter(batch -> batch.item.producerId() == producerId
                         && batch.item.producerEpoch() == epoch
-                        && batch.item.sequence() <= sequence
                         && sequence < batch.item.sequence() + batch.item.count()
-                        && (batch.log.name.equals(log) || log.equals(batch.log.name + "/0"))
-                        && condition.test(batch));
+                        && (batch.log.name.equals(log) || log.equals(batch.log.name + "/0")));
     }
 }

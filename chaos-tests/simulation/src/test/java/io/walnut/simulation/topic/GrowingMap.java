@@ -287,7 +287,7 @@ public final class GrowingMap implements Activity {
         if (!reply.isFinal()
                 || !sameTopic
                 || !hasLostNoPartitionSince(knownIndex)
-                || (reply.code() == Code.FENCED && topic.epoch() > epoch)) {
+                || (reply.code() == Code.FENCED && (topic.epoch() > epoch || hasEndedAnImportSince(beganIndex)))) {
             return Optional.empty();
         }
         if ((reply.code() == Code.LOG_SEALED && topic.partitions().stream().anyMatch(log -> log.sealed))
@@ -298,6 +298,11 @@ public final class GrowingMap implements Activity {
         }
         check(reply.code() != Code.FENCED || append.epoch() < epoch, "each error has a reason", reply::toString);
         return Optional.of(reply);
+    }
+
+    /** An import has a writer epoch only while it runs. */
+    private boolean hasEndedAnImportSince(long index) {
+        return topic.partitions().stream().anyMatch(log -> log.unfencedIndex > index);
     }
 
     private boolean hasLostNoPartitionSince(long index) {
