@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -61,7 +62,7 @@ public record ModelTopic(ScriptedGroup group, String name) {
 
     /** Returns whether a client has changed the settings of all partitions. */
     boolean alter(SimulatedClient client, Map<Setting, Long> settings) throws InterruptedException {
-        client.say("alters " + name + " to " + settings);
+        client.say("alters " + name + " to " + new TreeMap<>(settings));
         return Reply.call(client, 2, (node, call) -> {
                     node.service().alters().alter(call, TopicName.of(name), settings, WebHook.NONE);
                     return true;

@@ -4,6 +4,7 @@ import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.ServiceException.Code;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
+import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import java.util.ArrayList;
@@ -47,6 +48,24 @@ public final class Reasons {
 
     public Reasons must(Code code, String log, Predicate<ModelLog> condition) {
         return must(code, () -> model.find(log).filter(condition).isPresent());
+    }
+
+    /**
+     * The call may copy the deletes among some records to a partition. partitions.md: "While an open Kafka transaction hides a value that was
+     * written outside the key's partition, a delete of that key can fail".
+     */
+    Reasons copyingDeletes(String partition, List<WrittenRecord> records) {
+        List<String> deleted = records.stream()
+                .filter(record -> record.value() == null)
+                .map(WrittenRecord::key)
+                .toList();
+        return may(
+                Code.OVERLOADED,
+                partition,
+                log -> log.isCompacted()
+                        && log.records.tailMap(log.stableOffset()).values().stream()
+                                .anyMatch(hidden ->
+                                        hidden.payload.value() != null && deleted.contains(hidden.payload.key())));
     }
 
     /** upgrades.md lists the features that are refused before each version of the state. Bug: old-features-need-a-new-state. */

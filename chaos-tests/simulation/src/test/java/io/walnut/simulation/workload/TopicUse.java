@@ -84,6 +84,7 @@ public final class TopicUse implements Activity {
         Reasons reasons = scene.reasons().logOrTopic(Scene.TOPIC);
         for (int number = 0; number < Scene.MAX_PARTITIONS; number++) { // a record may go to any partition
             reasons.possibly(scene.reasonsToRefuse(Scene.TOPIC + "/" + number, records), Code.LOG_NOT_FOUND);
+            reasons.copyingDeletes(Scene.TOPIC + "/" + number, records);
         }
         reasons.needs(repeats ? StateVersion.KEY_CHECKS : StateVersion.SETTINGS);
         List<TopicRouter.Appended> parts = client.call(

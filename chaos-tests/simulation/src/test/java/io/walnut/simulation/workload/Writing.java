@@ -18,7 +18,6 @@ import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.KeyChecks;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -235,24 +234,12 @@ public final class Writing implements Activity {
                         Code.INVALID_ARGUMENT,
                         () -> batches.getFirst().log().equals(batches.getLast().log()));
         batches.forEach(batch -> reasons.and(writer.reasonsToRefuse(batch)));
-        // partitions.md: "While an open Kafka transaction hides a value that was written outside the key's partition, a
-        // delete of that key can fail".
-        if (!Collections.disjoint(deletedKeys(batches.getFirst()), deletedKeys(batches.getLast()))) {
-            batches.forEach(batch -> reasons.may(
-                    Code.OVERLOADED, batch.log(), log -> log.isCompacted() && log.stableOffset() < log.end));
-        }
+        batches.forEach(batch -> reasons.copyingDeletes(batch.log(), WrittenRecord.decode(batch.records())));
         List<AppendReceipt> receipts =
                 writer.call(1, reasons, (node, call) -> node.service().appends().appendAll(call, batches, List.of()));
         for (int i = 0; i < batches.size(); i++) {
             writer.acknowledged(batches.get(i), receipts.get(i));
         }
-    }
-
-    private static List<String> deletedKeys(NewBatch batch) {
-        return WrittenRecord.decode(batch.records()).stream()
-                .filter(record -> record.value() == null)
-                .map(WrittenRecord::key)
-                .toList();
     }
 
     /** Starts as a new process of a named producer, appends, and ends without waiting for the outcome. */
