@@ -28,7 +28,6 @@ final class RelatedLogs {
             return false;
         }
         return sources.hasRecord(log, letter.offset(), record)
-                .map(isIdentical -> isIdentical && !isKnownToBeUnrelated(log, letter, stored))
                 .orElseGet(() -> mayBeRenamed || isCopyOrOriginal(log, letter, stored));
     }
 
@@ -39,13 +38,6 @@ final class RelatedLogs {
                 && positions.otherLogs().mayBeUnlisted(letter, stored.timestamp())
                 && !hasOtherCreationThan(log, letter, stored)
                 && sources.hasRecord(log, letter.offset(), record).isEmpty();
-    }
-
-    /** An unrelated log can have an identical record at the letter's offset by chance. */
-    private boolean isKnownToBeUnrelated(String log, DeadLetter letter, StoredRecord stored) {
-        return positions.readsLogOf(letter, stored)
-                && !positions.otherLogs().hasReturned(letter.log(), letter)
-                && hasOtherCreationThan(log, letter, stored);
     }
 
     /** Returns whether the letter's log still has its record, and is neither a copy nor the original of a log. */

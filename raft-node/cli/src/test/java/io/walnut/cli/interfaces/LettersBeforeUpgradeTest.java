@@ -180,6 +180,8 @@ class LettersBeforeUpgradeTest {
             createTargets(walnut);
             Record stored = Record.of(new byte[] {1}, new byte[1]);
             walnut.append("topic/" + PartitionedLog.partitionOf(new byte[] {1}, 2), stored);
+            walnut.append("jobs", Record.of(new byte[1])); // so that the copy has another offset than the original
+            walnut.commitCursor("jobs", "g", 1);
             walnut.append("jobs", stored, Record.of(new byte[] {2}, new byte[1]));
             failUntil(walnut, "jobs", 2);
 

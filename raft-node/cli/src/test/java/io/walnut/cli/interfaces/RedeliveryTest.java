@@ -756,16 +756,17 @@ class RedeliveryTest {
     }
 
     @Test
-    void anIdenticalRecordAtTheSameOffsetDoesNotMakeALogTheLettersOwn() throws Exception {
+    void aLogWithAnIdenticalRecordAtTheLettersOffsetCountsAsItsOwn() throws Exception {
         create("chance.store", LogSettings.KEEP_ALL.withIndexKeys(true), "paid");
         awaitLaterTime();
         create("chance", LogSettings.KEEP_ALL, "paid");
         failAll("chance");
 
-        String replay = "group replay chance chance.dead --to chance.store";
-        assertThat(ports.run("", replay).err()).contains("cannot replay", "--skip-reason maybe-in-history");
-        ports.cli("", replay + " --force");
-        assertThat(values("chance.store")).containsExactly("paid", "paid");
+        // Two logs may have swapped their names, which an older state does not store.
+        assertThat(ports.run("", "group replay chance chance.dead --to chance.store --force")
+                        .err())
+                .contains("cannot replay", "--skip-reason history");
+        assertThat(values("chance.store")).containsExactly("paid");
     }
 
     @Test
