@@ -9,6 +9,7 @@ import io.walnut.wal.logs.state.LogState;
 import io.walnut.wal.logs.state.LogsById;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 
 /** Keeps the {@link KeyMetadata} of each log in step with the commands. Used by the applying thread. */
@@ -85,13 +86,20 @@ record KeyMetadataUpdates(AppliedPosition applied, LogsById byId, TopicTable top
         LogState first = topic.getFirst();
         long deletedLsn = outside.keyMetadata().generation();
         String nameInTopic = LogName.parent(first.name()) + "/" + LogName.partitionNumber(outside.name());
-        long leftLsn = wasPartition && outside.name().equals(nameInTopic) ? deletedLsn : 0;
-        boolean resized = wasPartition
-                ? first.keyMetadata().generation() > deletedLsn
-                : first.keyMetadata().deletedEnd() > 0;
+        Predicate<LogState> hasForgotten = wasPartition && outside.name().equals(nameInTopic)
+                ? log -> log.keyMetadata().forgottenLsn() > deletedLsn
+                : KeyMetadataUpdates::hasEverRemovedRecords;
         return tracks(first)
                 && outside.startOffset() < outside.endOffset()
-                && (resized || topic.stream().anyMatch(log -> log.keyMetadata().forgottenLsn() > leftLsn));
+                && ((wasPartition && first.keyMetadata().generation() > deletedLsn)
+                        || topic.stream().anyMatch(hasForgotten));
+    }
+
+    /** Looks at the offsets, because the metadata knows no removal from before {@link StateVersion#KEY_VERSIONS}. */
+    private static boolean hasEverRemovedRecords(LogState partition) {
+        return partition.startOffset() > 0
+                || partition.compaction().removed().size() > 0
+                || partition.keyMetadata().deletedEnd() > 0;
     }
 
     void endVersions(LogState log) {

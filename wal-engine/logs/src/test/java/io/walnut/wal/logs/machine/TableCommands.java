@@ -155,6 +155,11 @@ final class TableCommands {
             case "delete" -> new Command.SoftDelete(nowMs, series(word()), option("end", Command.ANY_OFFSET));
             case "undelete" ->
                 new Command.Undelete(id(word()), word(), words.remove("keep-expired"), words.remove("stay-open"));
+            case "undelete-checked" -> {
+                var undelete = new Command.Undelete(id(word()), word(), false, false).checkingKeys(true);
+                yield state.supports(StateVersion.RETURNED_LOCKS) ? undelete.renewingLocks(nowMs) : undelete;
+            }
+            case "upgrade" -> new Command.Upgrade(StateVersion.latest());
             case "purge" -> new Command.Purge(option("up-to", Long.MAX_VALUE), numbers());
             case "import" ->
                 new Command.Import(
