@@ -9,6 +9,7 @@ import io.walnut.node.service.log.WebHook;
 import io.walnut.simulation.model.Model;
 import io.walnut.simulation.model.ModelLog;
 import io.walnut.simulation.model.ModelRecord;
+import io.walnut.simulation.model.TopicTables;
 import io.walnut.simulation.model.WrittenRecord;
 import io.walnut.simulation.workload.Activity;
 import io.walnut.simulation.workload.Scene;
@@ -220,6 +221,13 @@ public final class TopicChanges implements Activity {
         boolean force = random.nextBoolean();
         int last = topic.partitions().size() - 1;
         boolean refused = topic.isDeclared() && (number < last || (number == last && last > 0 && !force));
+        if (!refused
+                && number >= 0
+                && model.find(name)
+                        .filter(new TopicTables(model)::hasUnreadDelete)
+                        .isPresent()) {
+            return; // Administration judges the deletions that a group's unread deletes may prevent
+        }
         if (calls.expect(
                 !exists(name) ? Code.LOG_NOT_FOUND : refused ? Code.REFUSED : null,
                 "deletes the log " + name + (force ? " by force" : ""),
