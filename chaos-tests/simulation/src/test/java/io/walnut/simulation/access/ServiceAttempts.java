@@ -314,7 +314,7 @@ record ServiceAttempts(Scene scene) {
         long index = first.deletedIndex;
         // guarantees.md: calls that overlap "can take effect in either order". The later one has no effect, and needs
         // no permission for it. Bug: undelete-needs-no-read.
-        int alone = scene.hasRivalRecovery("user") ? 0 : first.recoveries + 1;
+        int alone = first.runningRecoveries > 0 ? 0 : first.recoveries + 1;
         BooleanSupplier overtaken = () -> first.purgeWasDue || first.recoveries > alone;
         Function<Rights, Verdict> deletes = rights ->
                 overtaken.getAsBoolean() ? Verdict.EITHER : rights.onDeleted(Effect.DELETE, deleted.logs(), index);

@@ -440,7 +440,7 @@ public final class Model {
                 log(skip.logId()).moveEnd(skip.toOffset());
                 log(skip.logId()).writerEpoch = skip.newEpoch();
                 if (skip.newEpoch() < skip.expectedEpoch()) {
-                    log(skip.logId()).unfencedIndex = index;
+                    log(skip.logId()).endImport(index, skip.expectedEpoch());
                 }
                 topics.imported(log(skip.logId()));
             }

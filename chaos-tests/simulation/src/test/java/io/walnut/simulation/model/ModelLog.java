@@ -49,6 +49,9 @@ public final class ModelLog {
     /** The last entry with which an import has given up its writer epoch, or -1. */
     public long unfencedIndex = -1;
 
+    /** The highest writer epoch that an import has given up. */
+    public long importEpoch;
+
     /** The last entry that has changed whether or how long deletes are kept. */
     public long keepDeletesIndex;
 
@@ -62,6 +65,12 @@ public final class ModelLog {
 
     /** How many calls have tried to undelete or purge it. */
     public int recoveries;
+
+    /** How many of those calls are running. */
+    public int runningRecoveries;
+
+    /** How many of them have begun while another was running. */
+    public int overlappingRecoveries;
 
     /** When it was created or last brought back. */
     public long namedIndex;
@@ -108,6 +117,11 @@ public final class ModelLog {
     void moveEnd(long offset) {
         endWasHidden &= offset == end;
         end = offset;
+    }
+
+    void endImport(long index, long epoch) {
+        unfencedIndex = index;
+        importEpoch = Math.max(importEpoch, epoch);
     }
 
     /** Skips an offset, so that a writer that has seen the end offset during a transaction cannot append at it. */

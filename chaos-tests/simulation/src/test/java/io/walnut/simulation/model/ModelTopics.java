@@ -192,11 +192,34 @@ public final class ModelTopics {
         String prefix = parent(partitions.getFirst().name) + "/";
         return model.version() >= StateVersion.KEY_VERSIONS
                 && partitions.getFirst().findsKeys()
+                && hasRemovedRecords(partitions)
                 && Stream.iterate(partitions.size() + 1, number -> number + 1)
                         .map(number -> model.find(prefix + number))
                         .takeWhile(Optional::isPresent)
                         .map(Optional::orElseThrow)
                         .anyMatch(log -> log.start < log.end);
+    }
+
+    private boolean hasRemovedRecords(List<ModelLog> partitions) {
+        String prefix = parent(partitions.getFirst().name) + "/";
+        return partitions.stream()
+                        .anyMatch(log -> log.start > 0
+                                || log.records.values().stream()
+                                        .anyMatch(record -> record.removal == ModelRecord.Removal.COMPACTED))
+                || model.allLogs().stream()
+                        .anyMatch(log -> log.end > 0
+                                && log.deletions()
+                                        .anyMatch(index -> log.nameAt(index).startsWith(prefix)));
+    }
+
+    public boolean isInItsKeysPartition(ModelRecord record) {
+        return isInItsKeysPartition(
+                record, Math.max(1, partitionsWith(record.log).size()));
+    }
+
+    private static boolean isInItsKeysPartition(ModelRecord record, int partitions) {
+        return record.log.name.endsWith(
+                "/" + KeyPartitions.home(StandardCharsets.UTF_8.encode(record.payload.key()), partitions));
     }
 
     Grounds deletion(ModelLog log) {
@@ -328,8 +351,7 @@ public final class ModelTopics {
                                 .equals(parent(record.log.nameAt(record.appendedIndex))))
                 .count();
         return record.payload.value() == null
-                && !record.log.name.endsWith(
-                        "/" + KeyPartitions.home(StandardCharsets.UTF_8.encode(record.payload.key()), (int) size))
+                && !isInItsKeysPartition(record, (int) size)
                 && partitionsWith(record.log).stream()
                         .filter(other -> !other.equals(record.log))
                         .flatMap(other -> other.records.values().stream())

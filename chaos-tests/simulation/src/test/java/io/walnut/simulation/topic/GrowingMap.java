@@ -287,7 +287,7 @@ public final class GrowingMap implements Activity {
         if (!reply.isFinal()
                 || !sameTopic
                 || !hasLostNoPartitionSince(knownIndex)
-                || (reply.code() == Code.FENCED && (topic.epoch() > epoch || hasEndedAnImportSince(beganIndex)))) {
+                || (reply.code() == Code.FENCED && (topic.epoch() > epoch || mayHaveMetAnImport(append, beganIndex)))) {
             return Optional.empty();
         }
         if ((reply.code() == Code.LOG_SEALED && topic.partitions().stream().anyMatch(log -> log.sealed))
@@ -301,8 +301,9 @@ public final class GrowingMap implements Activity {
     }
 
     /** An import has a writer epoch only while it runs. */
-    private boolean hasEndedAnImportSince(long index) {
-        return topic.partitions().stream().anyMatch(log -> log.unfencedIndex > index);
+    private boolean mayHaveMetAnImport(Append append, long beganIndex) {
+        return topic.partitions().stream()
+                .anyMatch(log -> log.unfencedIndex > beganIndex && log.importEpoch > append.epoch());
     }
 
     private boolean hasLostNoPartitionSince(long index) {

@@ -368,16 +368,15 @@ public final class Administration implements Activity {
         boolean purges = as == null;
         admin.say((purges ? "purges " : "brings back ") + name + " with the id " + first.id
                 + (purges ? "" : " as " + as));
-        int firstAttempt = first.recoveries + 1;
+        int earlierOverlaps = first.overlappingRecoveries;
         Reasons reasons = scene.reasons()
                 .may(
                         Code.LOG_NOT_FOUND,
                         () -> scene.model.deletions.all().stream()
                                 .noneMatch(deleted -> deleted.name().equals(name)
                                         && deleted.logs().getFirst().equals(first)))
-                .may(Code.UNAVAILABLE, () -> scene.hasRivalRecovery(admin.name))
-                // An attempt without an answer may still be running, and is then the rival of its own retry.
-                .may(Code.UNAVAILABLE, () -> first.recoveries > firstAttempt)
+                // protocol.md: an undelete fails "while another attempt for the log is in progress".
+                .may(Code.UNAVAILABLE, () -> !purges && first.overlappingRecoveries > earlierOverlaps)
                 .may(Code.REFUSED, () -> first.name.contains("/"))
                 // partitions.md: "A log and a topic cannot have the same name".
                 .may(

@@ -64,8 +64,9 @@ public final class Reasons {
                 partition,
                 log -> log.isCompacted()
                         && log.records.tailMap(log.stableOffset()).values().stream()
-                                .anyMatch(hidden ->
-                                        hidden.payload.value() != null && deleted.contains(hidden.payload.key())));
+                                .anyMatch(hidden -> hidden.payload.value() != null
+                                        && deleted.contains(hidden.payload.key())
+                                        && !model.topics.isInItsKeysPartition(hidden)));
     }
 
     /** upgrades.md lists the features that are refused before each version of the state. Bug: old-features-need-a-new-state. */

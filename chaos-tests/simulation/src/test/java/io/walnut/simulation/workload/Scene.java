@@ -44,9 +44,6 @@ public final class Scene {
     /** Requests that the network has held back, until an event delivers them. */
     final List<Runnable> lateRequests = new ArrayList<>();
 
-    /** The names of the clients that are undeleting or purging, once for each call. */
-    private final List<String> recovering = new ArrayList<>();
-
     /** The share of the requests that the network delays, or whose answers it loses. */
     public double lossRate;
 
@@ -192,8 +189,10 @@ public final class Scene {
             boolean keepsExpired,
             String client)
             throws ServiceException {
-        recovering.add(client);
         first.recoveries++;
+        if (first.runningRecoveries++ > 0) {
+            first.overlappingRecoveries++;
+        }
         try {
             if (as == null) {
                 model.deletions.purgedByHand.add(first);
@@ -203,13 +202,8 @@ public final class Scene {
                         .undelete(call, name, first.id, as, keepsExpired, first.id % 2 == 0 || client.equals("user"));
             }
         } finally {
-            recovering.remove(client);
+            first.runningRecoveries--;
         }
-    }
-
-    /** The leader lets only one call at a time undelete or purge a log. */
-    public boolean hasRivalRecovery(String client) {
-        return recovering.size() > (recovering.contains(client) ? 1 : 0);
     }
 
     public void holdBack(Runnable request) {
