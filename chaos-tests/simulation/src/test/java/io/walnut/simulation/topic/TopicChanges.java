@@ -109,7 +109,7 @@ public final class TopicChanges implements Activity {
             int count = size;
             if (calls.expect(
                     null, "grows it", (service, call) -> service.topics().grow(call, TOPIC, count))) {
-                calls.expect(null, (service, call) -> service.topics().resolve(call, NAME, Consistency.LOCAL))
+                calls.expect(null, (service, call) -> service.topics().resolve(call, NAME, Consistency.LINEARIZABLE))
                         .ifPresent(found -> requireEffect(found.partitions() == count));
             }
         }
