@@ -33,6 +33,7 @@ import io.walnut.node.batch.RecordPage;
 import io.walnut.node.grpc.admin.RemoteImport;
 import io.walnut.protocol.v1.RecordBatch;
 import io.walnut.wal.logs.LogAncestry;
+import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.machine.LogExport;
 import java.io.IOException;
@@ -294,6 +295,43 @@ class RestoreLogTest {
         assertThat(walnut.append("repeated-twice", AppendCondition.idempotencyKey("1"), keyed("value"))
                         .duplicate())
                 .isTrue();
+    }
+
+    /** A cluster time that jumps ahead trims the stored keys like this. */
+    @Test
+    void aRestoreCopiesTheIdempotencyKeysThatAreLeftOnlyInTheHeap() throws Exception {
+        walnut.createLog("remembered");
+        Instant first = walnut.append("remembered", AppendCondition.idempotencyKey("first"), keyed("value"))
+                .timestamp();
+        await(() -> walnut.append("remembered", keyed("value")).timestamp().isAfter(first));
+        IntStream.range(0, 2_100)
+                .mapToObj(n -> walnut.appendAsync("remembered", AppendCondition.idempotencyKey("" + n), keyed("value")))
+                .toList()
+                .forEach(CompletableFuture::join);
+        var leader = cluster.node(cluster.leader()).member();
+        var state = leader.logs().pages().state();
+        var keys = state.keys();
+        await(() ->
+                keys.idempotencyLog().filter(log -> log.endOffset() >= 2_048).isPresent());
+        var stored = keys.idempotencyLog().orElseThrow();
+        long nowMs = state.timeMs();
+        var due = new Command.Retain.Due(
+                stored.id(),
+                stored.endOffset() - 1,
+                nowMs - state.logs().settings(stored.id()).maxAgeMs(),
+                0);
+        leader.submit(new Command.Retain(nowMs, List.of(due)).encode()).join();
+        assertThat(keys.idempotencyLog().orElseThrow().startOffset()).isEqualTo(stored.endOffset() - 1);
+
+        backUp();
+        restore(0, "remembered", "remembered-copy");
+
+        for (String log : List.of("remembered", "remembered-copy")) {
+            assertThat(walnut.append(log, AppendCondition.idempotencyKey("first"), keyed("value")))
+                    .as(log)
+                    .extracting(Appended::firstOffset, Appended::duplicate)
+                    .containsExactly(0L, true);
+        }
     }
 
     @Test

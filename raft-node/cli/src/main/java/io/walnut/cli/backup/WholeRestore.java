@@ -287,13 +287,14 @@ final class WholeRestore {
             }
         };
         LogInfo stored = state.keys().idempotencyLog().orElse(null);
-        for (long offset = stored == null
-                        ? 0
-                        : state.batches().offsetAt(stored.id(), fromMs).orElseThrow();
-                stored != null && offset < stored.endOffset(); ) {
-            RecordPage page = backup.read(stored, offset, stored.endOffset(), true);
-            page.runs().forEach(run -> IdempotencyLog.decodeAll(run).forEach(copy));
-            offset = page.nextOffset();
+        if (stored != null) {
+            // The heap has all later keys, also those that the log has lost.
+            long end = export.firstRecentKey();
+            for (long offset = state.batches().offsetAt(stored.id(), fromMs).orElseThrow(); offset < end; ) {
+                RecordPage page = backup.read(stored, offset, end, true);
+                page.runs().forEach(run -> IdempotencyLog.decodeAll(run).forEach(copy));
+                offset = page.nextOffset();
+            }
         }
         export.recentKeys().forEach(copy);
         sendKeys(request);

@@ -183,6 +183,10 @@ final class IdempotencyKeys {
         return Result.applied();
     }
 
+    synchronized long firstNumber() {
+        return firstNumber;
+    }
+
     synchronized List<FirstAppend> recent() {
         return List.copyOf(recent);
     }

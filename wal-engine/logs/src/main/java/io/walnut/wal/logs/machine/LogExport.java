@@ -105,6 +105,11 @@ public record LogExport(LogStateMachine state, boolean sameCluster) {
         return state.keyState.idempotency.recent();
     }
 
+    /** Returns the offset that the oldest of {@link #recentKeys} has or will have in {@link Keys#idempotencyLog}. */
+    public long firstRecentKey() {
+        return state.keyState.idempotency.firstNumber();
+    }
+
     /** Converts the times of a first append for {@link Command.ImportKeys}. */
     public FirstAppend visible(FirstAppend stored) {
         long timeMs = state.clock.rewinds().visible(stored.timestampMs());
