@@ -61,13 +61,20 @@ record SeenKey(
                             && record.removal != ModelRecord.Removal.ABORTED
                             && !record.lost
                             && !batch.contains(record.payload)
-                            && topic.logsAt(record.appendedIndex).contains(record.log))
+                            && wasWrittenToThisTopic(record))
                     .toList();
             check(
                     first == null || (first.equals(topic.logs().getFirst()) && unseen.isEmpty()),
                     "a version holds only while its key is unchanged",
                     () -> guarded + " has not seen " + unseen + " of " + key + " since index " + endedIndex);
         });
+    }
+
+    /** An earlier topic of the name can have returned under another one, and the end of a transaction can make records visible there. */
+    private boolean wasWrittenToThisTopic(ModelRecord record) {
+        List<ModelLog> then = topic.logsAt(record.appendedIndex);
+        return then.contains(record.log)
+                && (then.getFirst().equals(first) || topic.logs().contains(record.log));
     }
 
     /** "Writers of different keys do not conflict." */
