@@ -76,23 +76,23 @@ final class FinalChecks {
 
     private FinalChecks() {}
 
+    /** queues.md: with --keep-unfinished, "retention stops at the first unfinished job". Bug: retention-waits-for-any-queue. */
+    static boolean isWithinLimits(Scene scene, ModelLog log) {
+        long maxRecords = log.setting(Setting.MAX_AGE_MS) > 0
+                ? 0
+                : log.setting(Setting.MAX_RECORDS) > 0 ? log.setting(Setting.MAX_RECORDS) : Long.MAX_VALUE;
+        return log.live().count() <= maxRecords || scene.model.queues.mayHoldRetention(log);
+    }
+
     static void afterQuietWeek(Scene scene) {
         for (ModelLog log : scene.model.logs()) {
             List<ModelRecord> live = log.live().toList();
-            long maxRecords = log.setting(Setting.MAX_AGE_MS) > 0
-                    ? 0
-                    : log.setting(Setting.MAX_RECORDS) > 0 ? log.setting(Setting.MAX_RECORDS) : Long.MAX_VALUE;
             List<String> keys = live.stream()
                     .map(record -> record.payload.key())
                     .filter(Objects::nonNull)
                     .toList();
             check(log.stableOffset() == log.end, "every transaction ends", () -> log.name);
-            // queues.md: with --keep-unfinished, "retention stops at the first unfinished job". Bug:
-            // retention-waits-for-any-queue.
-            check(
-                    live.size() <= maxRecords || scene.model.queues.mayHoldRetention(log),
-                    "retention takes effect",
-                    live::toString);
+            check(isWithinLimits(scene, log), "retention takes effect", live::toString);
             check(
                     !log.isCompacted() || Set.copyOf(keys).size() == keys.size(),
                     "compaction takes effect",
