@@ -297,6 +297,40 @@ class RestoreLogTest {
                 .isTrue();
     }
 
+    @Test
+    void aLogOfManySmallBatchesIsRestored() throws Exception {
+        walnut.createLog("small");
+        IntStream.range(0, 8_000) // appends with an idempotency key share no batch
+                .mapToObj(n ->
+                        walnut.appendAsync("small", AppendCondition.idempotencyKey("" + n), Record.of(new byte[1])))
+                .toList()
+                .forEach(CompletableFuture::join);
+        backUp();
+        restore(0, "small", "small-copy");
+        assertThat(content(walnut, "small-copy")).hasSize(8_000).isEqualTo(content(walnut, "small"));
+    }
+
+    @Test
+    void aRestoredCopyPassesOnTheIdempotencyKeyOfARecordThatIsGone() throws Exception {
+        walnut.createLog("emptied", LogSettings.KEEP_ALL.withCompactByKey(true).withKeepDeletes(Duration.ofMillis(1)));
+        Instant kept = walnut.append("emptied", Record.of("stays".getBytes(UTF_8), new byte[1]))
+                .timestamp();
+        Record delete = Record.delete("gone".getBytes(UTF_8));
+        await(() -> walnut.append("emptied", delete).timestamp().isAfter(kept));
+        walnut.append("emptied", AppendCondition.idempotencyKey("last"), delete);
+        await(() -> {
+            walnut.compact("emptied");
+            return content(walnut, "emptied").size() == 1;
+        });
+        backUp();
+        restore(0, "emptied", "emptied-once");
+        backUp();
+        restore(0, "emptied-once", "emptied-twice");
+        assertThat(walnut.append("emptied-twice", AppendCondition.idempotencyKey("last"), delete)
+                        .duplicate())
+                .isTrue();
+    }
+
     /** A cluster time that jumps ahead trims the stored keys like this. */
     @Test
     void aRestoreCopiesTheIdempotencyKeysThatAreLeftOnlyInTheHeap() throws Exception {
