@@ -212,6 +212,32 @@ class SupersededHistoryTest {
         assertThat(history()).isEmpty();
     }
 
+    @Test
+    void aLogBehindAGapDoesNotJoinBetweenThePreparationOfATrimAndTheTrim() throws Exception {
+        createLogBehindGap();
+        prepareTrim("u/0", this::apply);
+        assertThatThrownBy(() -> walnut.createLog("u/1")).hasMessageContaining("a gap in its history");
+    }
+
+    @Test
+    void aTrimIsPreparedAgainIfALogHasJoinedMeanwhile() {
+        createLogBehindGap();
+        assertThatThrownBy(() -> prepareTrim("u/0", notice -> {
+                    walnut.createLog("u/1");
+                    apply(notice);
+                }))
+                .hasMessageContaining("has got or lost a partition");
+        walnut.trim("u/0", 1);
+        assertThat(walnut.history("u", KEY).all()).isEmpty();
+    }
+
+    private void createLogBehindGap() {
+        walnut.createLog("u/2", LogSettings.KEEP_ALL.withIndexKeys(true));
+        walnut.append("u/2", put("a"));
+        walnut.partitioned("u").create(1, LogSettings.KEEP_ALL.withIndexKeys(true));
+        walnut.append("u/0", put("b"));
+    }
+
     private void prepareTrim(String log, TopicTrims.Applier<RuntimeException> applier) throws Exception {
         var pages = cluster.member(1).logs().pages();
         try (var keys = new KeyIndex(pages, keyDirectory, CompletableFuture::new, () -> false, Environment.system())) {

@@ -9,11 +9,11 @@ import io.walnut.wal.logs.machine.LogStateMachine;
 import java.util.Optional;
 
 /**
- * Keeps a deleted partition from returning between the moment at which the leader judges the removal of a key's newest record, and the
+ * Keeps a deleted partition or another log from joining a topic between the moment at which the leader judges the removal of a key's newest record, and the
  * removal itself. Its older values would then count again.
  *
- * <p>An undelete is refused once the topic has lost such a record, so the leader first commits a notice that has the same effect. If the
- * topic's {@link #generation} is still that of the judgement afterwards, no partition has returned, and none can.
+ * <p>Such a log is refused once the topic has lost such a record, so the leader first commits a notice that has the same effect. If the
+ * topic's {@link #generation} is still that of the judgement afterwards, no log has joined, and none can.
  */
 public record RemovalNotices(LogStateMachine state) {
     /** Returns a number that changes when a partition joins or leaves the topic of a log. */
@@ -31,7 +31,8 @@ public record RemovalNotices(LogStateMachine state) {
     Optional<KnownTopic> topicAwaitingNotice(long logId) {
         return topicOf(logId).filter(topic -> {
             KeyMetadata ofTopic = state.keys().metadata(topic.id());
-            return ofTopic.deletedEnd() > 0 && state.keys().metadata(logId).forgottenLsn() <= ofTopic.generation();
+            // Any removal keeps out a log from outside. For a deleted partition, it must follow the deletion.
+            return state.keys().metadata(logId).forgottenLsn() <= (ofTopic.deletedEnd() > 0 ? ofTopic.generation() : 0);
         });
     }
 

@@ -486,12 +486,7 @@ public final class Model {
             case Command.Import _, Command.ImportState _, Command.ImportKeys _, Command.FinishRestore _ ->
                 throw new IllegalStateException("RestoredCopy gives these to a cluster of its own");
             // KeyMap judges what gets return, and TopicTables what readers get.
-            case Command.Supersede marks ->
-                log(marks.trimmedId())
-                        .records
-                        .headMap(marks.trimOffset())
-                        .values()
-                        .forEach(record -> record.removalBegun = true);
+            case Command.Supersede marks -> log(marks.trimmedId()).beginRemoval(marks.trimOffset());
             // These must not change any record.
             case Command.SweepPacks _, Command.AdoptPacks _, Command.ChangePages _, Command.MarkBackup _ -> {}
             case Command.ForgetDeletedLogs _ -> logs.values().forEach(log -> log.hidden = false);

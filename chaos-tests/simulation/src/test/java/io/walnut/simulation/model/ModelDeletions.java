@@ -148,8 +148,7 @@ public final class ModelDeletions {
                         && IntStream.rangeClosed(0, deleted.partitions)
                                 .anyMatch(number -> model.find(undelete.name() + "/" + number)
                                         .isPresent()));
-        // partitions.md: a partition is refused if its topic "has been trimmed, compacted or resized since the
-        // deletion".
+        // partitions.md: a partition is refused if its topic "has lost records or partitions since the deletion".
         boolean returnsToTopic = deleted.partitions == 0 && undelete.name().contains("/");
         Grounds grounds = new Grounds()
                 .must(taken, Reason.LOG_EXISTS)

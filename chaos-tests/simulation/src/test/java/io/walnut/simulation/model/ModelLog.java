@@ -55,6 +55,9 @@ public final class ModelLog {
     /** The last entry that has changed whether or how long deletes are kept. */
     public long keepDeletesIndex;
 
+    /** Whether the leader has announced a removal of its records, which may then have failed. */
+    boolean removalAnnounced;
+
     long lagRaisedMs = Long.MIN_VALUE;
 
     /** Whether it is deleted, but can be brought back with all its records. */
@@ -117,6 +120,16 @@ public final class ModelLog {
     void moveEnd(long offset) {
         endWasHidden &= offset == end;
         end = offset;
+    }
+
+    void beginRemoval(long beforeOffset) {
+        removalAnnounced = true;
+        records.headMap(beforeOffset).values().forEach(record -> record.removalBegun = true);
+    }
+
+    /** partitions.md: "An aborted transaction or a failed trim can count as such a loss." */
+    boolean mayHaveLostRecords() {
+        return removalAnnounced || live().count() < end;
     }
 
     void endImport(long index, long epoch) {

@@ -185,36 +185,34 @@ public final class ModelTopics {
     }
 
     /**
-     * partitions.md: a compacted or indexed topic from which records have been removed "refuses a new partition that would close the gap to an
-     * existing log with records". The rules for keys notice a missing refusal.
+     * partitions.md: a compacted or indexed topic refuses a log behind a gap "if the topic has ever lost records. A topic with histories also refuses a
+     * log that has lost some itself". The rules for keys notice a missing refusal.
      */
     public boolean mayRefuseLogsBehindGap(List<ModelLog> partitions) {
         String prefix = parent(partitions.getFirst().name) + "/";
         return model.version() >= StateVersion.KEY_VERSIONS
                 && partitions.getFirst().findsKeys()
-                && hasRemovedRecords(partitions)
                 && Stream.iterate(partitions.size() + 1, number -> number + 1)
                         .map(number -> model.find(prefix + number))
                         .takeWhile(Optional::isPresent)
                         .map(Optional::orElseThrow)
-                        .anyMatch(log -> log.start < log.end);
+                        .anyMatch(log -> log.start < log.end
+                                && (hasRemovedRecords(partitions)
+                                        || (partitions.getFirst().keepsHistory() && log.mayHaveLostRecords())));
     }
 
     private boolean hasRemovedRecords(List<ModelLog> partitions) {
         String prefix = parent(partitions.getFirst().name) + "/";
-        return partitions.stream()
-                        .anyMatch(log -> log.start > 0
-                                || log.records.values().stream()
-                                        .anyMatch(record -> record.removal == ModelRecord.Removal.COMPACTED))
+        return partitions.stream().anyMatch(ModelLog::mayHaveLostRecords)
                 || model.allLogs().stream()
                         .anyMatch(log -> log.end > 0
                                 && log.deletions()
                                         .anyMatch(index -> log.nameAt(index).startsWith(prefix)));
     }
 
-    public boolean isInItsKeysPartition(ModelRecord record) {
-        return isInItsKeysPartition(
-                record, Math.max(1, partitionsWith(record.log).size()));
+    public boolean isOutsideItsKeysPartition(ModelRecord record) {
+        int partitions = partitionsWith(record.log).size();
+        return partitions > 1 && !isInItsKeysPartition(record, partitions);
     }
 
     private static boolean isInItsKeysPartition(ModelRecord record, int partitions) {

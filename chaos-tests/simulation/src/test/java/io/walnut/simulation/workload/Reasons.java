@@ -66,7 +66,7 @@ public final class Reasons {
                         && log.records.tailMap(log.stableOffset()).values().stream()
                                 .anyMatch(hidden -> hidden.payload.value() != null
                                         && deleted.contains(hidden.payload.key())
-                                        && !model.topics.isInItsKeysPartition(hidden)));
+                                        && model.topics.isOutsideItsKeysPartition(hidden)));
     }
 
     /** upgrades.md lists the features that are refused before each version of the state. Bug: old-features-need-a-new-state. */

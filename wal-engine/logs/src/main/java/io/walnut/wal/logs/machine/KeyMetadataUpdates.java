@@ -9,7 +9,6 @@ import io.walnut.wal.logs.state.LogState;
 import io.walnut.wal.logs.state.LogsById;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 
 /** Keeps the {@link KeyMetadata} of each log in step with the commands. Used by the applying thread. */
@@ -78,7 +77,7 @@ record KeyMetadataUpdates(AppliedPosition applied, LogsById byId, TopicTable top
 
     /**
      * Returns whether a topic may have lost the newest record of a key while a log was not a part of it. Nothing has then marked the
-     * older records in that log, so they would count again.
+     * older records in that log, so they would count again. The records that a log from outside has lost can be missing from a history too.
      *
      * @param wasPartition whether the log is deleted, and was a partition of any topic
      */
@@ -86,18 +85,23 @@ record KeyMetadataUpdates(AppliedPosition applied, LogsById byId, TopicTable top
         LogState first = topic.getFirst();
         long deletedLsn = outside.keyMetadata().generation();
         String nameInTopic = LogName.parent(first.name()) + "/" + LogName.partitionNumber(outside.name());
-        Predicate<LogState> hasForgotten = wasPartition && outside.name().equals(nameInTopic)
-                ? log -> log.keyMetadata().forgottenLsn() > deletedLsn
-                : KeyMetadataUpdates::hasEverRemovedRecords;
+        boolean hasForgotten = wasPartition && outside.name().equals(nameInTopic)
+                ? topic.stream().anyMatch(log -> log.keyMetadata().forgottenLsn() > deletedLsn)
+                : topic.stream().anyMatch(KeyMetadataUpdates::hasEverRemovedRecords)
+                        || (hasHistories(topic) && hasEverRemovedRecords(outside));
         return tracks(first)
                 && outside.startOffset() < outside.endOffset()
-                && ((wasPartition && first.keyMetadata().generation() > deletedLsn)
-                        || topic.stream().anyMatch(hasForgotten));
+                && ((wasPartition && first.keyMetadata().generation() > deletedLsn) || hasForgotten);
     }
 
-    /** Looks at the offsets, because the metadata knows no removal from before {@link StateVersion#KEY_VERSIONS}. */
+    private static boolean hasHistories(List<LogState> topic) {
+        return !topic.getFirst().policy().compactByKey() && topic.stream().anyMatch(log -> log.endOffset() > 0);
+    }
+
+    /** Also looks at the offsets, because the metadata knows no removal from before {@link StateVersion#KEY_VERSIONS}. */
     private static boolean hasEverRemovedRecords(LogState partition) {
-        return partition.startOffset() > 0
+        return partition.keyMetadata().forgottenLsn() > 0
+                || partition.startOffset() > 0
                 || partition.compaction().removed().size() > 0
                 || partition.keyMetadata().deletedEnd() > 0;
     }

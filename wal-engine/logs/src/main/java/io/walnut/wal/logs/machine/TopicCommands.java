@@ -166,7 +166,7 @@ record TopicCommands(
                 .filter(log -> keyState.metadata.hasForgottenWithout(log, false, partitions))
                 .findFirst()
                 .flatMap(log -> refusal("log '" + log.name() + "' would join the topic '" + LogName.parent(log.name())
-                        + "', from which records have been removed, so a key could get an older value back, or a gap in its history;"
+                        + "', and one of the two may have lost records, so a key could get an older value back, or a gap in its history;"
                         + " delete that log first. To keep it, undelete it with --as, or as a partition with --force"));
     }
 

@@ -81,9 +81,8 @@ record Undeletes(
                         || !others.getFirst().topic().declared()
                         || !keys.hasForgottenWithout(log, deletion.inTopic(), others)
                 ? Optional.empty()
-                : TopicCommands.refusal(
-                        "topic '" + topic + "' has been trimmed, compacted or resized without '" + log.name()
-                                + "', so a key could get an older value back, or a gap in its history; bring the log back beside the topic with"
-                                + " --as, or accept that with --force");
+                : TopicCommands.refusal("topic '" + topic + "' or '" + log.name()
+                        + "' may have lost records while the two were apart, so a key could get an older value back, or a gap in its history; bring the log back beside the topic with"
+                        + " --as, or accept that with --force");
     }
 }
