@@ -183,8 +183,9 @@ public final class KeyMap {
         // The same two sentences apply, unless a delete was copied to the older value. Bug:
         // compaction-uncovers-a-value.
         Write delete = newer.payload.value() == null ? writes.get(newer.payload) : null;
-        return (stayed && topic.hasAlwaysBeenDeclared())
-                || (stayed && topic.isDeclared() && newer.appendedIndex > model.storedTopicsIndex)
+        boolean searched = stayed && wasRemovedAfter(newer, older.log.withoutKeysIndex);
+        return (searched && topic.hasAlwaysBeenDeclared())
+                || (searched && topic.isDeclared() && newer.appendedIndex > model.storedTopicsIndex)
                 || (delete != null && older.visibleIndex <= delete.beganIndex);
     }
 
