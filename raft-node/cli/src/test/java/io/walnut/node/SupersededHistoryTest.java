@@ -214,14 +214,14 @@ class SupersededHistoryTest {
 
     @Test
     void aLogBehindAGapDoesNotJoinBetweenThePreparationOfATrimAndTheTrim() throws Exception {
-        createLogBehindGap();
+        createLogBehindGap("u");
         prepareTrim("u/0", this::apply);
         assertThatThrownBy(() -> walnut.createLog("u/1")).hasMessageContaining("a gap in its history");
     }
 
     @Test
     void aTrimIsPreparedAgainIfALogHasJoinedMeanwhile() {
-        createLogBehindGap();
+        createLogBehindGap("u");
         assertThatThrownBy(() -> prepareTrim("u/0", notice -> {
                     walnut.createLog("u/1");
                     apply(notice);
@@ -231,11 +231,27 @@ class SupersededHistoryTest {
         assertThat(walnut.history("u", KEY).all()).isEmpty();
     }
 
-    private void createLogBehindGap() {
-        walnut.createLog("u/2", LogSettings.KEEP_ALL.withIndexKeys(true));
-        walnut.append("u/2", put("a"));
-        walnut.partitioned("u").create(1, LogSettings.KEEP_ALL.withIndexKeys(true));
-        walnut.append("u/0", put("b"));
+    @Test
+    void aTrimAndTheClosingOfAGapAtOnceUncoverNothing() {
+        for (int round = 0; round < 100; round++) {
+            String topic = "race-" + round;
+            createLogBehindGap(topic);
+            var closing = CompletableFuture.runAsync(() -> walnut.createLog(topic + "/1"));
+            walnut.trim(topic + "/0", 1);
+            closing.exceptionally(refusal -> {
+                        assertThat(refusal).hasMessageContaining("a gap in its history");
+                        return null;
+                    })
+                    .join();
+            assertThat(walnut.history(topic, KEY).all()).as(topic).isEmpty();
+        }
+    }
+
+    private void createLogBehindGap(String topic) {
+        walnut.createLog(topic + "/2", LogSettings.KEEP_ALL.withIndexKeys(true));
+        walnut.append(topic + "/2", put("a"));
+        walnut.partitioned(topic).create(1, LogSettings.KEEP_ALL.withIndexKeys(true));
+        walnut.append(topic + "/0", put("b"));
     }
 
     private void prepareTrim(String log, TopicTrims.Applier<RuntimeException> applier) throws Exception {

@@ -16,10 +16,15 @@ import java.util.Optional;
  * topic's {@link #generation} is still that of the judgement afterwards, no log has joined, and none can.
  */
 public record RemovalNotices(LogStateMachine state) {
-    /** Returns a number that changes when a partition joins or leaves the topic of a log. */
+    /**
+     * Returns a number that changes when a partition joins or leaves the topic of a log. It changes again when that command has been applied
+     * completely, because the caller may still see the old partitions until then.
+     */
     public long generation(long logId) {
+        long appliedLsn = state.nextLsn() - 1;
         return topicOf(logId)
-                .map(topic -> state.keys().metadata(topic.id()).generation())
+                .map(topic ->
+                        Math.min(appliedLsn, state.keys().metadata(topic.id()).generation()))
                 .orElse(0L);
     }
 
