@@ -85,17 +85,20 @@ record KeyMetadataUpdates(AppliedPosition applied, LogsById byId, TopicTable top
         LogState first = topic.getFirst();
         long deletedLsn = outside.keyMetadata().generation();
         String nameInTopic = LogName.parent(first.name()) + "/" + LogName.partitionNumber(outside.name());
-        boolean hasForgotten = wasPartition && outside.name().equals(nameInTopic)
+        boolean isOwn = wasPartition && outside.name().equals(nameInTopic);
+        boolean hasForgotten = isOwn
                 ? topic.stream().anyMatch(log -> log.keyMetadata().forgottenLsn() > deletedLsn)
-                : topic.stream().anyMatch(KeyMetadataUpdates::hasEverRemovedRecords)
-                        || (hasHistories(topic) && hasEverRemovedRecords(outside));
+                : eitherHasLostRecords(topic, outside);
         return tracks(first)
                 && outside.startOffset() < outside.endOffset()
                 && ((wasPartition && first.keyMetadata().generation() > deletedLsn) || hasForgotten);
     }
 
-    private static boolean hasHistories(List<LogState> topic) {
-        return !topic.getFirst().policy().compactByKey() && topic.stream().anyMatch(log -> log.endOffset() > 0);
+    private static boolean eitherHasLostRecords(List<LogState> topic, LogState outside) {
+        boolean hasHistories =
+                !topic.getFirst().policy().compactByKey() && topic.stream().anyMatch(log -> log.endOffset() > 0);
+        return topic.stream().anyMatch(KeyMetadataUpdates::hasEverRemovedRecords)
+                || (hasHistories && hasEverRemovedRecords(outside));
     }
 
     /** Also looks at the offsets, because the metadata knows no removal from before {@link StateVersion#KEY_VERSIONS}. */
