@@ -9,11 +9,11 @@ import io.walnut.wal.logs.machine.LogStateMachine;
 import java.util.Optional;
 
 /**
- * Keeps a deleted partition or another log from joining a topic between the moment at which the leader judges the removal of a key's newest record, and the
- * removal itself. Its older values would then count again.
+ * Keeps a log from joining a topic while the leader prepares to remove the newest record of a key. Nothing would mark the older values in
+ * that log, so they would count again.
  *
- * <p>Such a log is refused once the topic has lost such a record, so the leader first commits a notice that has the same effect. If the
- * topic's {@link #generation} is still that of the judgement afterwards, no log has joined, and none can.
+ * <p>A topic refuses that log once it has lost a record, so the leader first commits a notice that has the same effect. If the
+ * topic's {@link #generation} is then still that of the preparation, no log has joined, and none can.
  */
 public record RemovalNotices(LogStateMachine state) {
     /**

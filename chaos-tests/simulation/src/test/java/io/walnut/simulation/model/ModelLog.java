@@ -72,7 +72,7 @@ public final class ModelLog {
     /** How many of those calls are running. */
     public int runningRecoveries;
 
-    /** How many of them have begun while another was running. */
+    /** How many undeletes and purges have begun while another was running. */
     public int overlappingRecoveries;
 
     /** When it was created or last brought back. */
