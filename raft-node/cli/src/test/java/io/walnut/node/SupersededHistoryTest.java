@@ -232,6 +232,24 @@ class SupersededHistoryTest {
     }
 
     @Test
+    void aLogBehindAGapDoesNotJoinBetweenThePreparationOfItsOwnTrimAndTheTrim() throws Exception {
+        createLogBehindGap("u");
+        walnut.append("u/2", put("c"));
+        prepareTrim("u/2", this::apply);
+        assertThatThrownBy(() -> walnut.createLog("u/1")).hasMessageContaining("a gap in its history");
+    }
+
+    @Test
+    void aTrimIsPreparedAgainIfItsLogHasJoinedMeanwhile() {
+        createLogBehindGap("u");
+        assertThatThrownBy(() -> prepareTrim("u/2", notice -> {
+                    walnut.createLog("u/1");
+                    apply(notice);
+                }))
+                .hasMessageContaining("has got or lost a partition");
+    }
+
+    @Test
     void aTrimAndTheClosingOfAGapAtOnceUncoverNothing() {
         for (int round = 0; round < 100; round++) {
             String topic = "race-" + round;

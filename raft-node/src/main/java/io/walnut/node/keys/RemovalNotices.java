@@ -2,6 +2,8 @@ package io.walnut.node.keys;
 
 import io.walnut.wal.logs.KeyMetadata;
 import io.walnut.wal.logs.KnownTopic;
+import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.gaps.OffsetRanges;
@@ -9,10 +11,10 @@ import io.walnut.wal.logs.machine.LogStateMachine;
 import java.util.Optional;
 
 /**
- * Keeps a log from joining a topic while the leader prepares to remove the newest record of a key. Nothing would mark the older values in
- * that log, so they would count again.
+ * Keeps a log from joining a topic while the leader prepares to remove the newest record of a key from either. Nothing would mark the
+ * older values in the other, so they would count again.
  *
- * <p>A topic refuses that log once it has lost a record, so the leader first commits a notice that has the same effect. If the
+ * <p>A topic refuses that log once either has lost a record, so the leader first commits a notice that has the same effect. If the
  * topic's {@link #generation} is then still that of the preparation, no log has joined, and none can.
  */
 public record RemovalNotices(LogStateMachine state) {
@@ -41,6 +43,7 @@ public record RemovalNotices(LogStateMachine state) {
         });
     }
 
+    /** Returns the declared topic that a log is a partition of, or would join if a gap were closed. */
     private Optional<KnownTopic> topicOf(long logId) {
         if (!state.supports(StateVersion.KEY_VERSIONS)
                 || !state.logs().policy(logId).findsKeys()) {
@@ -48,7 +51,9 @@ public record RemovalNotices(LogStateMachine state) {
         }
         return state.logs()
                 .describe(logId)
-                .flatMap(log -> state.topics().of(log.name()))
+                .map(LogInfo::name)
+                .filter(name -> LogName.partitionNumber(name) >= 0)
+                .flatMap(name -> state.topics().find(LogName.parent(name)))
                 .filter(topic -> topic.state().declared());
     }
 }

@@ -74,7 +74,7 @@ public final class TopicTrims {
         this.environment = environment;
     }
 
-    /** Returns the topic of a log whose trims must be prepared. */
+    /** Returns the topic of a log whose trims must be prepared, or the topic that it may join. */
     public Optional<KnownTopic> topicOf(long logId) {
         LogStateMachine state = pages.state();
         return state.supports(StateVersion.SUPERSEDED_VALUES)
@@ -118,7 +118,7 @@ public final class TopicTrims {
                                 .describe(logId)
                                 .filter(log -> log.startOffset() < offset)
                                 .isPresent())
-                        .filter(topic -> topic.partitions() > 1)
+                        .filter(_ -> HiddenValues.topicOf(state, logId).isPresent())
                         .filter(topic -> storedMsAt(logId, offset - 1, BatchSummary::lastMs)
                                 >= oldestKept.computeIfAbsent(topic.id(), _ -> oldestKeptMs(topic, trims)))
                         .ifPresent(_ -> logIds.add(logId)));

@@ -25,6 +25,10 @@ public record KeyMetadata(
         List<Long> compactionSwitches) {
     public static final int NEVER_JUDGED = 0;
     public static final int ALL_STRAY = -1;
+
+    /** Stands for a command that the state has no record of. It is older than all others. */
+    public static final long UNKNOWN_LSN = 1;
+
     public static final int MAX_SWITCHES = 32;
     public static final KeyMetadata NONE = new KeyMetadata(0, 0, 0, NEVER_JUDGED, 0, 0, List.of());
 

@@ -38,6 +38,18 @@ record KeyMetadataUpdates(AppliedPosition applied, LogsById byId, TopicTable top
         update(log, keys -> keys.withForgotten(applied.begunLsn(), end));
     }
 
+    /** Called when the state begins to store the metadata. */
+    void switched() {
+        byId.storedInOrder(0).forEachRemaining(this::assumeLostPartitions);
+    }
+
+    /** Earlier states and their backups do not tell whether a topic has lost a partition. */
+    void assumeLostPartitions(LogState log) {
+        if (log.topic().declared() && log.keyMetadata().forgottenLsn() == 0) {
+            update(log, keys -> keys.withForgotten(KeyMetadata.UNKNOWN_LSN, 0));
+        }
+    }
+
     /** Changes the settings of an existing log. */
     void configure(LogState log, Map<LogPolicy.Setting, Long> changes) {
         LogPolicy before = log.policy();
@@ -77,7 +89,7 @@ record KeyMetadataUpdates(AppliedPosition applied, LogsById byId, TopicTable top
 
     /**
      * Returns whether a topic may have lost the newest record of a key while a log was not a part of it. Nothing has then marked the
-     * older records in that log, so they would count again. The records that a log from outside has lost can be missing from a history too.
+     * older records in that log, so they would count again. The same holds for the records that a log from outside has lost.
      *
      * @param wasPartition whether the log is deleted, and was a partition of any topic
      */
@@ -95,10 +107,8 @@ record KeyMetadataUpdates(AppliedPosition applied, LogsById byId, TopicTable top
     }
 
     private static boolean eitherHasLostRecords(List<LogState> topic, LogState outside) {
-        boolean hasHistories =
-                !topic.getFirst().policy().compactByKey() && topic.stream().anyMatch(log -> log.endOffset() > 0);
         return topic.stream().anyMatch(KeyMetadataUpdates::hasEverRemovedRecords)
-                || (hasHistories && hasEverRemovedRecords(outside));
+                || (hasEverRemovedRecords(outside) && topic.stream().anyMatch(log -> log.endOffset() > 0));
     }
 
     /** Also looks at the offsets, because the metadata knows no removal from before {@link StateVersion#KEY_VERSIONS}. */

@@ -119,7 +119,7 @@ public final class LogStateMachine {
             catalog,
             keyState.metadata);
     private final RestoreCommands restores =
-            new RestoreCommands(applied, clock, catalog, index, cursorCommands, publishing);
+            new RestoreCommands(applied, clock, catalog, index, cursorCommands, publishing, keyState.metadata);
     private final LogCommands logCommands =
             new LogCommands(clock, catalog, keyState, cursorCommands, topicCommands, topicCursors);
     private final SeriesCommands series =
@@ -377,6 +377,7 @@ public final class LogStateMachine {
             cursorCommands.assumeRereads();
             removedCursors.switched();
             restores.storeOrigins();
+            keyState.metadata.switched();
         }
         return Result.applied();
     }

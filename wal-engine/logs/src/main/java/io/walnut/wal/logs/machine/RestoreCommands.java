@@ -24,7 +24,8 @@ record RestoreCommands(
         Catalog catalog,
         IndexState index,
         CursorCommands cursorCommands,
-        Publishing publishing) {
+        Publishing publishing,
+        KeyMetadataUpdates keys) {
     Result importBatches(long lsn, Command.Import batches, long nowMs) {
         Map<Long, Long> ends = new HashMap<>();
         for (AppendItem item : batches.items()) {
@@ -120,6 +121,7 @@ record RestoreCommands(
                                 .toList());
                     }
                     publishing.publish(logs, sources.getFirst().name(), finish.name(), partitions);
+                    keys.assumeLostPartitions(logs.getFirst());
                     return Results.done(logs.getFirst());
                 });
     }
