@@ -149,10 +149,12 @@ public final class ModelDeletions {
                                 .anyMatch(number -> model.find(undelete.name() + "/" + number)
                                         .isPresent()));
         // partitions.md: a partition is refused if its topic "has lost records or partitions since the deletion".
-        boolean returnsToTopic = deleted.partitions == 0 && undelete.name().contains("/");
+        ModelLog log = deleted.logs.getFirst();
+        boolean bringsRecordsToTopic =
+                deleted.partitions == 0 && log.start < log.end && model.topics.guardsKeysAt(undelete.name());
         Grounds grounds = new Grounds()
                 .must(taken, Reason.LOG_EXISTS)
-                .may(undelete.checksKeys() && returnsToTopic, Reason.TOPIC_CONFLICT);
+                .may(undelete.checksKeys() && bringsRecordsToTopic, Reason.TOPIC_CONFLICT);
         return deleted.partitions > 0 ? grounds : grounds.and(model.topics.creation(undelete.name(), Map.of()));
     }
 

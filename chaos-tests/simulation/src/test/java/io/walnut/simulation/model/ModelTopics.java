@@ -178,6 +178,7 @@ public final class ModelTopics {
         boolean next = name.equals(parent(name) + "/" + before.size());
         return new Grounds()
                 .must(declared && !next, Result.Reason.TOPIC_CONFLICT)
+                .must(declared && next && mustRefuseLogsBehindGap(before), Result.Reason.TOPIC_CONFLICT)
                 .may(declared && next && mayRefuseLogsBehindGap(before), Result.Reason.TOPIC_CONFLICT)
                 .must(
                         declared && next && LogRules.conflict(withOwn(inherited(before), asked)),
@@ -185,20 +186,37 @@ public final class ModelTopics {
     }
 
     /**
-     * partitions.md: a compacted or indexed topic refuses a log behind a gap "if the topic has ever lost records. A topic with histories also refuses a
-     * log that has lost some itself". The rules for keys notice a missing refusal.
+     * partitions.md: a compacted or indexed topic refuses a log behind a gap "if it or the topic has ever lost records", and if the topic "is
+     * older than state 6".
      */
     public boolean mayRefuseLogsBehindGap(List<ModelLog> partitions) {
+        boolean isOld = model.versionAt(partitions.getFirst().createdIndex) < StateVersion.KEY_VERSIONS;
+        return withRecordsBehindGap(partitions)
+                .anyMatch(log -> isOld || hasRemovedRecords(partitions) || log.mayHaveLostRecords());
+    }
+
+    private boolean mustRefuseLogsBehindGap(List<ModelLog> partitions) {
+        return withRecordsBehindGap(partitions)
+                .anyMatch(log -> partitions.stream()
+                        .anyMatch(partition -> partition.start > 0 || (partition.end > 0 && log.start > 0)));
+    }
+
+    private Stream<ModelLog> withRecordsBehindGap(List<ModelLog> partitions) {
         String prefix = parent(partitions.getFirst().name) + "/";
-        return model.version() >= StateVersion.KEY_VERSIONS
-                && partitions.getFirst().findsKeys()
-                && Stream.iterate(partitions.size() + 1, number -> number + 1)
-                        .map(number -> model.find(prefix + number))
-                        .takeWhile(Optional::isPresent)
-                        .map(Optional::orElseThrow)
-                        .anyMatch(log -> log.start < log.end
-                                && (hasRemovedRecords(partitions)
-                                        || (partitions.getFirst().keepsHistory() && log.mayHaveLostRecords())));
+        return Stream.iterate(partitions.size() + 1, number -> number + 1)
+                .map(number -> model.find(prefix + number))
+                .takeWhile(Optional::isPresent)
+                .map(Optional::orElseThrow)
+                .filter(log -> log.start < log.end && guardsKeys(partitions.getFirst()));
+    }
+
+    /** Returns whether a log with this name would be a partition of a topic that can refuse its records. */
+    boolean guardsKeysAt(String name) {
+        return model.find(parent(name) + "/0").filter(this::guardsKeys).isPresent();
+    }
+
+    private boolean guardsKeys(ModelLog first) {
+        return model.version() >= StateVersion.KEY_VERSIONS && isDeclared(first) && first.findsKeys();
     }
 
     private boolean hasRemovedRecords(List<ModelLog> partitions) {
