@@ -124,7 +124,7 @@ final class ModelAppends {
     }
 
     private void fenceTopic(Command.AppendItem item, Result.AppendOutcome outcome) {
-        if (isNew(outcome) && item.keys().topic() != null) {
+        if (isNew(outcome) && item.keys().fencesTopic()) {
             model.topics.appendedThroughTopic(model.log(item.logId()), item.writerEpoch());
         }
     }

@@ -25,13 +25,18 @@ import io.walnut.client.WalnutException;
 import io.walnut.client.Worker;
 import io.walnut.node.net.FreePorts;
 import io.walnut.node.security.SecureCluster;
+import io.walnut.node.service.Batches;
 import io.walnut.protocol.v1.AccessServiceGrpc;
 import io.walnut.protocol.v1.AclEntry;
+import io.walnut.protocol.v1.AppendRequest;
 import io.walnut.protocol.v1.ChangeAclsRequest;
 import io.walnut.protocol.v1.GroupServiceGrpc;
+import io.walnut.protocol.v1.KeyCondition;
+import io.walnut.protocol.v1.LogServiceGrpc;
 import io.walnut.protocol.v1.RecordBatch;
 import io.walnut.protocol.v1.ReportFailureRequest;
 import io.walnut.protocol.v1.RouteRecordsRequest;
+import io.walnut.protocol.v1.TopicPart;
 import io.walnut.protocol.v1.TopicServiceGrpc;
 import io.walnut.testing.Await;
 import java.nio.file.Path;
@@ -48,6 +53,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.kafka.common.TopicPartition;
@@ -641,6 +647,31 @@ class EffectPermissionsTest {
         assertThat(admin.java.queue("renter/0", "work").describe().paused()).isTrue();
         assertThat(admin.java.details("renter/1").cursors()).isEmpty();
         assertThat(admin.java.details("renter/2").cursors()).isEmpty();
+    }
+
+    @Test
+    void theConditionOfAWriterThatMayFenceOnlyOnePartitionAppliesToTheTopic() throws Exception {
+        admin.java.partitioned("guest").create(2, LogSettings.KEEP_ALL.withIndexKeys(true));
+        admin.java.append("guest/1", Record.of("taken".getBytes(UTF_8), new byte[1]));
+        admin.command("acl add user read --topic guest");
+        admin.command("acl add user write --topic guest/0");
+        Consumer<String> appendIfAbsent = key -> user.java
+                .admin()
+                .call(
+                        LogServiceGrpc.getAppendMethod(),
+                        AppendRequest.newBuilder()
+                                .setKeyedLog("guest/0")
+                                .setBatch(Batches.of("value"))
+                                .setTopicPart(TopicPart.getDefaultInstance())
+                                .setWriterEpoch(5)
+                                .setKeyCondition(KeyCondition.newBuilder().setKey(ByteString.copyFromUtf8(key)))
+                                .build());
+
+        assertThatThrownBy(() -> appendIfAbsent.accept("taken")).isInstanceOf(WalnutException.KeyMismatch.class);
+
+        appendIfAbsent.accept("free");
+        assertThat(admin.java.details("guest/0").writerEpoch()).isEqualTo(5);
+        assertThat(admin.java.details("guest/1").writerEpoch()).isZero();
     }
 
     @Test

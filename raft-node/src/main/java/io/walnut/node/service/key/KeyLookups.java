@@ -84,6 +84,11 @@ public final class KeyLookups {
         NewBatch.Keys keys = batch.keys();
         NewBatch.TopicPart part = keys.topic();
         KnownTopic topic = part == null ? null : topicOf(call, batch);
+        boolean fencesOnlyLog = topic != null && fencesOnlyLog(call, topic, batch);
+        if (topic != null && fencesOnlyLog && !replica.supports(StateVersion.PARTITION_FENCES)) {
+            fencesOnlyLog = false;
+            topic = topic.state().declared() ? null : topic; // its keys then apply only to the log too
+        }
         if (topic == null && (part != null || batch.routedBy() > 0)) {
             requireNoGapBefore(call, log, batch);
         }
@@ -117,7 +122,8 @@ public final class KeyLookups {
                                         : new KeyChecks.TopicKey(
                                                 idempotency(call, topic.id(), true, id, routed.contentHash()),
                                                 routed.placement(),
-                                                routed.repeat())),
+                                                routed.repeat()),
+                                fencesOnlyLog),
                 policy.findsKeys() ? homeSize(log, records) : 0,
                 seen.isEmpty() ? null : compare(call, log, seen),
                 routedBy);
@@ -288,14 +294,15 @@ public final class KeyLookups {
         if (batch.keys().conditionKey() != null) {
             LogCatalog.authorize(call, ServiceOperation.READ, series, 0);
         }
-        // A writer with rights on single partitions fences only those.
-        boolean fences =
-                topic.state().declared() && batch.writerEpoch() > topic.state().writerEpoch();
-        return !fences
-                        || IntStream.range(0, topic.partitions())
-                                .allMatch(number -> call.may(ServiceOperation.FENCE, topic.partition(number)))
-                ? topic
-                : null;
+        return topic;
+    }
+
+    /** A writer with rights on single partitions fences only those. Numbered logs may be declared a topic before the batch is applied. */
+    private static boolean fencesOnlyLog(CallContext call, KnownTopic topic, NewBatch batch) {
+        return batch.writerEpoch() > topic.state().writerEpoch()
+                && !(topic.state().declared()
+                        && IntStream.range(0, topic.partitions())
+                                .allMatch(number -> call.may(ServiceOperation.FENCE, topic.partition(number))));
     }
 
     /** A condition with the result of its lookup, as in {@link KeyChecks.OfTopic}. */

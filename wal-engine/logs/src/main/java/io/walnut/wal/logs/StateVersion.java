@@ -178,6 +178,9 @@ public final class StateVersion {
     /** The queues of single numbered logs become those of their common name only at a growth or a declaration. */
     public static final int SEPARATE_QUEUES = 6;
 
+    /** The keys of a batch can apply to its topic while its writer epoch applies only to its partition. */
+    public static final int PARTITION_FENCES = 6;
+
     /** The first release that supports each version, from version 1 on. */
     private static final List<String> RELEASES = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0");
 

@@ -220,7 +220,7 @@ public sealed interface Command {
 
         static boolean needVersions(List<AppendItem> items) {
             for (AppendItem item : items) {
-                if (item.keys.isExtended()) {
+                if (item.keys.needsVersion6()) {
                     return true;
                 }
             }

@@ -81,11 +81,24 @@ public record KeyChecks(
      *
      * @param foundLogId the partition that has the {@link Condition#foundOffset}, or 0
      * @param foundElsewhere whether the condition expects the key in another partition than that one
+     * @param fencesOnlyLog whether the writer epoch is an exception, and applies only to the batch's log. Needs version 6 of the state
      */
     public record OfTopic(
             long foundLogId,
             boolean foundElsewhere,
-            @Nullable TopicKey key) {}
+            @Nullable TopicKey key,
+            boolean fencesOnlyLog) {
+        private static final int FOUND_ELSEWHERE = 1;
+        private static final int FENCES_ONLY_LOG = 2;
+
+        public OfTopic(long foundLogId, boolean foundElsewhere, @Nullable TopicKey key) {
+            this(foundLogId, foundElsewhere, key, false);
+        }
+
+        private byte flags() {
+            return (byte) ((foundElsewhere ? FOUND_ELSEWHERE : 0) | (fencesOnlyLog ? FENCES_ONLY_LOG : 0));
+        }
+    }
 
     /**
      * The idempotency key of the records that a topic has spread over its partitions. Each partition also stores it for its own batch.
@@ -150,7 +163,16 @@ public record KeyChecks(
         return new KeyChecks(null, condition, idempotency, topic, 0, versions, routedBy);
     }
 
-    boolean isExtended() {
+    /** Returns whether the writer epoch of the batch applies to all partitions, if they are those of a declared topic. */
+    public boolean fencesTopic() {
+        return topic != null && !topic.fencesOnlyLog;
+    }
+
+    boolean needsVersion6() {
+        return isExtended() || (topic != null && topic.fencesOnlyLog);
+    }
+
+    private boolean isExtended() {
         return homeSize != 0 || versions != null || routedBy != 0;
     }
 
@@ -199,7 +221,7 @@ public record KeyChecks(
             write(target, idempotency);
         }
         if (topic != null) {
-            target.putLong(topic.foundLogId).put((byte) (topic.foundElsewhere ? 1 : 0));
+            target.putLong(topic.foundLogId).put(topic.flags());
         }
         if (key != null) {
             write(target, key.whole);
@@ -261,15 +283,21 @@ public record KeyChecks(
     }
 
     private static OfTopic readTopic(Bytes source, int parts) throws MalformedException {
+        long foundLogId = source.i64();
+        int flags = source.u8();
+        if (flags > (OfTopic.FOUND_ELSEWHERE | OfTopic.FENCES_ONLY_LOG)) {
+            throw new MalformedException("append item: its topic has the flags " + flags + ", expected 0 to 3");
+        }
         return new OfTopic(
-                source.i64(),
-                CommandDecoder.flag(source),
+                foundLogId,
+                (flags & OfTopic.FOUND_ELSEWHERE) != 0,
                 (parts & TOPIC_KEY) == 0
                         ? null
                         : new TopicKey(
                                 readKey(source, (parts & TOPIC_EARLIER) != 0),
                                 source.i64(),
-                                CommandDecoder.flag(source)));
+                                CommandDecoder.flag(source)),
+                (flags & OfTopic.FENCES_ONLY_LOG) != 0);
     }
 
     private static Idempotency readKey(Bytes source, boolean hasEarlier) {

@@ -180,7 +180,7 @@ final class BatchCommands {
                 if (firstEpoch) {
                     fenced.add(log);
                 }
-                if (item.keys().topic() != null) {
+                if (item.keys().fencesTopic()) {
                     topicFences.add(() -> topicCommands.appended(log, item.writerEpoch()));
                 }
                 if (!hadBatches) {
