@@ -20,6 +20,8 @@ import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -250,6 +252,28 @@ class SupersededHistoryTest {
     }
 
     @Test
+    void oneNoticeServesAllPartitionsOfATrim() throws Exception {
+        Map<Long, Long> trims = new HashMap<>();
+        for (String log : List.of("t/0", "t/1", "t/2")) {
+            walnut.append(log, put("a"));
+            trims.put(walnut.describe(log).id(), 1L);
+        }
+        List<Command> commands = new ArrayList<>();
+        prepare(trims, commands::add);
+        assertThat(commands).hasSize(1);
+    }
+
+    @Test
+    void aDeletionIsNoLossOfTheDeletedLog() {
+        walnut.createLog("n/0", LogSettings.KEEP_ALL.withIndexKeys(true));
+        walnut.append("n/0", put("a"));
+        walnut.append("t/2", otherKey());
+        deleteLastPartition();
+        walnut.undelete(walnut.listDeleted("t/2").getFirst(), "n/1");
+        assertThat(walnut.history("n", KEY).all()).hasSize(1);
+    }
+
+    @Test
     void aTrimAndTheClosingOfAGapAtOnceUncoverNothing() {
         for (int round = 0; round < 100; round++) {
             String topic = "race-" + round;
@@ -273,10 +297,14 @@ class SupersededHistoryTest {
     }
 
     private void prepareTrim(String log, TopicTrims.Applier<RuntimeException> applier) throws Exception {
+        prepare(Map.of(walnut.describe(log).id(), 1L), applier);
+    }
+
+    private void prepare(Map<Long, Long> trims, TopicTrims.Applier<RuntimeException> applier) throws Exception {
         var pages = cluster.member(1).logs().pages();
         try (var keys = new KeyIndex(pages, keyDirectory, CompletableFuture::new, () -> false, Environment.system())) {
             new TopicTrims(pages, new HiddenValues(pages, keys, Environment.system()), Environment.system())
-                    .prepare(Map.of(walnut.describe(log).id(), 1L), Duration.ofSeconds(10), applier);
+                    .prepare(trims, Duration.ofSeconds(10), applier);
         }
     }
 

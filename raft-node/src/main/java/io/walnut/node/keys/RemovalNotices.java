@@ -32,15 +32,22 @@ public record RemovalNotices(LogStateMachine state) {
 
     /** Returns the notice that must be committed before a log loses records, if one is needed. */
     public Optional<Command> notice(long logId, long endOffset) {
-        return topicAwaitingNotice(logId).map(_ -> new Command.Supersede(logId, OffsetRanges.NONE, logId, endOffset));
+        return scopeAwaitingNotice(logId).map(_ -> new Command.Supersede(logId, OffsetRanges.NONE, logId, endOffset));
     }
 
-    Optional<KnownTopic> topicAwaitingNotice(long logId) {
-        return topicOf(logId).filter(topic -> {
-            KeyMetadata ofTopic = state.keys().metadata(topic.id());
-            // Any removal keeps out a log from outside. For a deleted partition, it must follow the deletion.
-            return state.keys().metadata(logId).forgottenLsn() <= (ofTopic.deletedEnd() > 0 ? ofTopic.generation() : 0);
-        });
+    /**
+     * Returns an id if a log needs a notice. The logs with the same id can share one: it is that of the topic for a partition, and otherwise
+     * that of the log.
+     */
+    Optional<Long> scopeAwaitingNotice(long logId) {
+        return topicOf(logId)
+                .filter(topic -> {
+                    KeyMetadata ofTopic = state.keys().metadata(topic.id());
+                    // Any removal keeps out a log from outside. For a deleted partition, it must follow the deletion.
+                    return state.keys().metadata(logId).forgottenLsn()
+                            <= (ofTopic.deletedEnd() > 0 ? ofTopic.generation() : 0);
+                })
+                .map(_ -> HiddenValues.topicOf(state, logId).map(KnownTopic::id).orElse(logId));
     }
 
     /** Returns the declared topic that a log is a partition of, or would join if a gap were closed. */

@@ -25,6 +25,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -74,13 +75,20 @@ public final class TopicTrims {
         this.environment = environment;
     }
 
-    /** Returns the topic of a log whose trims must be prepared, or the topic that it may join. */
+    /** Returns the topic in whose other partitions a removal from this log can uncover older values. */
     public Optional<KnownTopic> topicOf(long logId) {
         LogStateMachine state = pages.state();
         return state.supports(StateVersion.SUPERSEDED_VALUES)
                         && state.logs().policy(logId).findsKeys()
-                ? HiddenValues.topicOf(state, logId).or(() -> new RemovalNotices(state).topicAwaitingNotice(logId))
+                ? HiddenValues.topicOf(state, logId)
                 : Optional.empty();
+    }
+
+    /** Returns an id if the trims of a log must be prepared. Those of the logs with the same id belong together. */
+    public Optional<Long> groupOf(long logId) {
+        return topicOf(logId)
+                .map(KnownTopic::id)
+                .or(() -> new RemovalNotices(pages.state()).scopeAwaitingNotice(logId));
     }
 
     /** Returns whether {@link #prepare} has anything to do. May read index files. */
@@ -88,16 +96,18 @@ public final class TopicTrims {
         return !notices(trims).isEmpty() || !needingSearch(trims).isEmpty();
     }
 
-    private List<Command> notices(Map<Long, Long> trims) {
-        LogStateMachine state = pages.state();
-        List<Command> notices = new ArrayList<>();
+    private Collection<Command> notices(Map<Long, Long> trims) {
+        var removals = new RemovalNotices(pages.state());
+        Map<Long, Command> byScope = new TreeMap<>();
         new TreeMap<>(trims)
-                .forEach((logId, offset) -> state.logs()
+                .forEach((logId, offset) -> pages.state()
+                        .logs()
                         .describe(logId)
                         .filter(log -> log.startOffset() < offset)
-                        .flatMap(_ -> new RemovalNotices(state).notice(logId, offset))
-                        .ifPresent(notices::add));
-        return notices;
+                        .flatMap(_ -> removals.scopeAwaitingNotice(logId))
+                        .ifPresent(scope -> removals.notice(logId, offset)
+                                .ifPresent(notice -> byScope.putIfAbsent(scope, notice))));
+        return byScope.values();
     }
 
     private Map<Long, Long> generations(Map<Long, Long> trims) {
@@ -118,7 +128,6 @@ public final class TopicTrims {
                                 .describe(logId)
                                 .filter(log -> log.startOffset() < offset)
                                 .isPresent())
-                        .filter(_ -> HiddenValues.topicOf(state, logId).isPresent())
                         .filter(topic -> storedMsAt(logId, offset - 1, BatchSummary::lastMs)
                                 >= oldestKept.computeIfAbsent(topic.id(), _ -> oldestKeptMs(topic, trims)))
                         .ifPresent(_ -> logIds.add(logId)));
@@ -155,8 +164,26 @@ public final class TopicTrims {
      */
     public <E extends Exception> void prepare(Map<Long, Long> trims, Duration patience, Applier<E> applier)
             throws IOException, TimeoutException, E {
-        long deadlineNanos = environment.nanoTime() + patience.toNanos();
         Map<Long, Long> generations = generations(trims);
+        markUncovered(trims, patience, applier);
+        for (Command notice : notices(trims)) {
+            applier.apply(notice);
+        }
+        requireSameGenerations(generations, trims);
+    }
+
+    /** Like {@link #prepare}, for the last partition of a topic. It needs no notice, because it is no longer the last once a log has joined. */
+    public <E extends Exception> void prepareDeletion(LogInfo partition, Duration patience, Applier<E> applier)
+            throws IOException, TimeoutException, E {
+        Map<Long, Long> trims = Map.of(partition.id(), partition.endOffset());
+        Map<Long, Long> generations = generations(trims);
+        markUncovered(trims, patience, applier);
+        requireSameGenerations(generations, trims);
+    }
+
+    private <E extends Exception> void markUncovered(Map<Long, Long> trims, Duration patience, Applier<E> applier)
+            throws IOException, TimeoutException, E {
+        long deadlineNanos = environment.nanoTime() + patience.toNanos();
         for (long logId : needingSearch(trims)) {
             var progress = new Searched(
                     logId, topicOf(logId).map(KnownTopic::partitions).orElse(0));
@@ -176,9 +203,9 @@ public final class TopicTrims {
                 }
             }
         }
-        for (Command notice : notices(trims)) {
-            applier.apply(notice);
-        }
+    }
+
+    private void requireSameGenerations(Map<Long, Long> generations, Map<Long, Long> trims) throws TimeoutException {
         if (!generations.equals(generations(trims))) {
             throw new TimeoutException("the topic has got or lost a partition meanwhile");
         }

@@ -1,5 +1,6 @@
 package io.walnut.node.retention;
 
+import com.google.common.collect.Lists;
 import io.walnut.node.keys.HiddenValues;
 import io.walnut.node.keys.TopicTrims;
 import io.walnut.node.read.LogDeletedException;
@@ -17,7 +18,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -71,6 +71,7 @@ public final class RetentionScheduler implements AutoCloseable {
     private final Function<Command, CompletableFuture<?>> submit;
     private final InstantSource clock;
     private final int logsPerCommand;
+    private final int partitionsPerCommand;
     private final KeyCompaction.Bounds bounds;
     private final ScheduledExecutorService retention;
     private final ScheduledExecutorService compaction;
@@ -114,7 +115,8 @@ public final class RetentionScheduler implements AutoCloseable {
         this.leads = leads;
         this.submit = submit;
         this.clock = clock;
-        this.logsPerCommand = Threshold.LOGS_PER_COMMAND.or(Math.min(4096, entryBytes / Command.Retain.DUE_BYTES));
+        this.partitionsPerCommand = Threshold.LOGS_PER_COMMAND.or(entryBytes / Command.Retain.DUE_BYTES);
+        this.logsPerCommand = Math.min(4096, partitionsPerCommand);
         this.bounds = new KeyCompaction.Bounds(
                 Threshold.COMPACTION_KEY_BYTES.or(heapBytes / 16),
                 Threshold.COMPACTION_RANGES.or(entryBytes / (2 * Long.BYTES) - 2 * DeleteHolds.MAX),
@@ -149,25 +151,33 @@ public final class RetentionScheduler implements AutoCloseable {
     }
 
     private void expire() {
-        boolean leftOut = false;
-        for (Command command : pages.state().retention().expiry(tick(), logsPerCommand)) {
-            if (command instanceof Command.Retain(long nowMs, List<Command.Retain.Due> logs)) {
-                List<Command.Retain.Due> ready = new ArrayList<>(logs.stream()
-                        .filter(due -> trims.topicOf(due.logId()).isEmpty())
-                        .toList());
-                for (List<Command.Retain.Due> topic : byTopic(logs)) {
-                    if (!trims.needPreparation(offsets(topic))) {
-                        ready.addAll(topic);
-                    } else {
-                        leftOut = true;
-                    }
-                }
-                if (!ready.isEmpty()) {
-                    apply(new Command.Retain(nowMs, ready));
-                }
+        long nowMs = tick();
+        List<Command.Retain.Due> due = new ArrayList<>();
+        for (Command command : pages.state().retention().expiry(nowMs, logsPerCommand)) {
+            if (command instanceof Command.Retain retain) {
+                due.addAll(retain.logs());
             } else {
                 apply(command);
             }
+        }
+        List<Command.Retain.Due> single =
+                due.stream().filter(log -> trims.groupOf(log.logId()).isEmpty()).toList();
+        Lists.partition(single, logsPerCommand).forEach(logs -> apply(new Command.Retain(nowMs, logs)));
+        boolean leftOut = false;
+        List<Command.Retain.Due> ready = new ArrayList<>();
+        for (List<Command.Retain.Due> topic : byTopic(due)) {
+            if (!ready.isEmpty() && ready.size() + topic.size() > logsPerCommand) {
+                apply(new Command.Retain(nowMs, List.copyOf(ready)));
+                ready.clear();
+            }
+            if (trims.needPreparation(offsets(topic))) {
+                leftOut = true;
+            } else {
+                ready.addAll(topic);
+            }
+        }
+        if (!ready.isEmpty()) {
+            apply(new Command.Retain(nowMs, ready));
         }
         searchIsDue = leftOut;
     }
@@ -178,7 +188,7 @@ public final class RetentionScheduler implements AutoCloseable {
      */
     private void expireAfterSearch() {
         for (Command command :
-                searchIsDue ? pages.state().retention().expiry(tick(), logsPerCommand) : List.<Command>of()) {
+                searchIsDue ? pages.state().retention().expiry(tick(), Integer.MAX_VALUE) : List.<Command>of()) {
             if (command instanceof Command.Retain(long nowMs, List<Command.Retain.Due> logs)) {
                 byTopic(logs)
                         .forEach(topic -> asLeader(() -> {
@@ -200,15 +210,20 @@ public final class RetentionScheduler implements AutoCloseable {
         }
     }
 
-    /** Returns the partitions whose trims must be prepared, with exact offsets. */
-    private Collection<List<Command.Retain.Due>> byTopic(List<Command.Retain.Due> logs) {
+    /**
+     * Returns the partitions whose trims must be prepared, with exact offsets. A topic is split only if it does not fit into an entry, because
+     * each part then needs a search of its keys.
+     */
+    private List<List<Command.Retain.Due>> byTopic(List<Command.Retain.Due> logs) {
         Map<Long, List<Command.Retain.Due>> topics = new TreeMap<>();
         for (Command.Retain.Due due : logs) {
-            trims.topicOf(due.logId())
-                    .ifPresent(topic -> topics.computeIfAbsent(topic.id(), _ -> new ArrayList<>())
+            trims.groupOf(due.logId())
+                    .ifPresent(group -> topics.computeIfAbsent(group, _ -> new ArrayList<>())
                             .add(due.exactly(pages.state().retention().dueOffset(due))));
         }
-        return topics.values();
+        return topics.values().stream()
+                .flatMap(topic -> Lists.partition(topic, partitionsPerCommand).stream())
+                .toList();
     }
 
     private static Map<Long, Long> offsets(List<Command.Retain.Due> logs) {

@@ -69,7 +69,7 @@ record RaftTierMember(RaftMember raft, RaftLeader leader, TopicTrims trims, Node
 
     @Override
     public Command.Retain.Due prepare(Command.Retain.Due trim) throws IOException {
-        if (trims.topicOf(trim.logId()).isEmpty()) {
+        if (trims.groupOf(trim.logId()).isEmpty()) {
             return trim;
         }
         long offset = state().retention().dueOffset(trim);

@@ -186,8 +186,8 @@ public final class ModelTopics {
     }
 
     /**
-     * partitions.md: a compacted or indexed topic refuses a log behind a gap "if it or the topic has ever lost records", and if the topic "is
-     * older than state 6".
+     * partitions.md: a compacted or indexed topic refuses a log behind a gap "if it or the topic has ever lost records", and if the topic "was
+     * compacted or indexed before state 6".
      */
     public boolean mayRefuseLogsBehindGap(List<ModelLog> partitions) {
         boolean isOld = model.versionAt(partitions.getFirst().createdIndex) < StateVersion.KEY_VERSIONS;

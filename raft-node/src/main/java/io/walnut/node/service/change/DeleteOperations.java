@@ -125,10 +125,10 @@ public final class DeleteOperations {
     /** Deletes a single log, or the last partition of a topic. */
     private CompletableFuture<LogInfo> submit(CallContext call, LogInfo log) throws ServiceException {
         var series = new LogSeries(log.name(), log.id(), 0);
-        Optional<KnownTopic> topic = replica.trims().topicOf(log.id()).filter(found -> found.partitions() > 1);
+        Optional<KnownTopic> topic = replica.trims().topicOf(log.id());
         if (topic.isPresent()) {
             requireNoUnreadDelete(call, topic.get(), log);
-            marks.prepare(call, log.name(), Map.of(log.id(), log.endOffset()));
+            marks.prepareDeletion(call, log);
             return leader.change(new Command.SoftDelete(leader.nowMs(), series, log.endOffset()));
         }
         return leader.change(

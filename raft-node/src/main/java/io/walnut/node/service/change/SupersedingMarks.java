@@ -1,6 +1,7 @@
 package io.walnut.node.service.change;
 
 import com.google.common.base.Throwables;
+import io.walnut.node.keys.TopicTrims;
 import io.walnut.node.read.ArchiveUnavailableException;
 import io.walnut.node.read.LogDeletedException;
 import io.walnut.node.service.call.BoundedWait;
@@ -18,11 +19,27 @@ import java.util.concurrent.TimeoutException;
 /** Marks the values that a trim or a deletion would uncover in other partitions of a compacted topic. Used at the leader. Thread-safe. */
 public record SupersedingMarks(LogReplica replica, LogLeader leader, BoundedWait waits) {
 
+    private interface Preparation {
+        void run(Duration patience, TopicTrims.Applier<ServiceException> applier)
+                throws IOException, TimeoutException, ServiceException;
+    }
+
     void prepare(CallContext call, String name, Map<Long, Long> trims) throws ServiceException {
+        run(call, name, (patience, applier) -> replica.trims().prepare(trims, patience, applier));
+    }
+
+    void prepareDeletion(CallContext call, LogInfo partition) throws ServiceException {
+        run(
+                call,
+                partition.name(),
+                (patience, applier) -> replica.trims().prepareDeletion(partition, patience, applier));
+    }
+
+    private void run(CallContext call, String name, Preparation preparation) throws ServiceException {
         Duration patience = Duration.ofNanos(
                 waits.lookupDeadlineNanos(call) - replica.environment().nanoTime());
         try {
-            replica.trims().prepare(trims, patience, command -> {
+            preparation.run(patience, command -> {
                 LogInfo _ = waits.forChange(call, leader.change(command));
             });
         } catch (TimeoutException e) {

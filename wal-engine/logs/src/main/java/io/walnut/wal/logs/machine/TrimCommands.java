@@ -124,6 +124,7 @@ record TrimCommands(
         }
         if (supersede.offsets().size() == 0) {
             keyState.metadata.forgetting(trimmed, 0);
+            return Results.done(log);
         }
         int partition = LogName.partitionNumber(log.name());
         // A value that another trim has removed does not wait for this one.
