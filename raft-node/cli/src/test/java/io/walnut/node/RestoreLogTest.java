@@ -331,6 +331,39 @@ class RestoreLogTest {
                 .isTrue();
     }
 
+    @Test
+    void aRestoreOfAnIdleCopyLeavesOutTheLaterKeysOfOtherLogs() throws Exception {
+        walnut.createLog("idle");
+        walnut.append("idle", keyed("value"));
+        backUp();
+        restore(0, "idle", "idle-once");
+        walnut.createLog("busy-with-keys");
+        Instant restored = walnut.append("busy-with-keys", keyed("value")).timestamp();
+        await(() -> walnut.append("busy-with-keys", keyed("value")).timestamp().isAfter(restored));
+        walnut.append("busy-with-keys", AppendCondition.idempotencyKey("later"), keyed("value"));
+        backUp();
+
+        var export = new LogExport(
+                cluster.node(cluster.leader()).member().logs().pages().state());
+        long before = export.firstRecentKey() + export.recentKeys().size();
+        restore(0, "idle-once", "idle-twice");
+        assertThat(export.firstRecentKey() + export.recentKeys().size()).isEqualTo(before);
+    }
+
+    @Test
+    void thePartitionsOfARestoredTopicHaveLostNothingAsNumberedLogs() throws Exception {
+        byte[] key = {1};
+        walnut.partitioned("pair").create(2, LogSettings.KEEP_ALL.withIndexKeys(true));
+        walnut.append("pair/0", Record.of(new byte[] {0}, key));
+        walnut.append("pair/1", Record.of(key, key));
+        backUp();
+        restore(0, "pair", "pair-once");
+        backUp();
+        restore(0, "pair-once/1", "apart/1");
+        restore(0, "pair-once/0", "apart/0");
+        assertThat(walnut.history("apart", key).all()).hasSize(1);
+    }
+
     /** A cluster time that jumps ahead trims the stored keys like this. */
     @Test
     void aRestoreCopiesTheIdempotencyKeysThatAreLeftOnlyInTheHeap() throws Exception {

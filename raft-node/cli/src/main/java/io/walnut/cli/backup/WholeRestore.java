@@ -255,7 +255,7 @@ final class WholeRestore {
 
     /**
      * Copies the idempotency keys. Only the hash of a key is stored, not its log, so this copies the keys of all logs from the period in
-     * which the restored logs received records.
+     * which the restored logs received records or keys.
      */
     private void copyKeys(long nowMs) throws IOException {
         long fromMs = sources.stream().mapToLong(LogInfo::createdMs).min().orElseThrow();
@@ -264,10 +264,7 @@ final class WholeRestore {
         // Appends store their keys in the order of time, so an older key is the copy that an earlier restore has made.
         // Only a log that was itself restored needs those. Copying them for all would double the keys each time.
         boolean needsCopies = sources.stream().anyMatch(log -> state.keys().hasRestoredKeys(log.id()));
-        // A restored log knows only the time of its last batch, and its source may have removed later ones.
-        long toMs = needsCopies
-                ? Long.MAX_VALUE
-                : sources.stream().mapToLong(LogInfo::lastAppendMs).max().orElseThrow();
+        long toMs = sources.stream().mapToLong(export::lastKeyMs).max().orElseThrow();
         long[] latestMs = {0};
         Consumer<FirstAppend> copy = stored -> {
             if (stored.timestampMs() < latestMs[0] && !needsCopies) {

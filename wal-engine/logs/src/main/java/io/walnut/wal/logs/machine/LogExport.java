@@ -1,5 +1,7 @@
 package io.walnut.wal.logs.machine;
 
+import io.walnut.wal.logs.KeyMetadata;
+import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogPolicy.Setting;
 import io.walnut.wal.logs.QueueSettings;
 import io.walnut.wal.logs.StateVersion;
@@ -48,7 +50,7 @@ public record LogExport(LogStateMachine state, boolean sameCluster) {
         LogState source = Objects.requireNonNull(state.byId.get(logId));
         var copy = new LogState(source.id, LogsByName.bytes(source.name()), 0);
         copy.restore(source.startOffset(), source.endOffset(), 0);
-        copy.adopt(source, state.clock.rewinds()::visible, 1);
+        copy.adopt(source, state.clock.rewinds()::visible, KeyMetadata.UNKNOWN_LSN + 1);
         copy.setKeyScopes(source.keyScopes().isEmpty() ? List.of(source.id) : source.keyScopes());
         // The copy may get a former name, now or later, and does not know that it had one. See ReturnedLogs.
         boolean wasRenamed = !source.originalName().isEmpty();
@@ -108,6 +110,20 @@ public record LogExport(LogStateMachine state, boolean sameCluster) {
     /** Returns the offset that the oldest of {@link #recentKeys} has or will have in {@link Keys#idempotencyLog}. */
     public long firstRecentKey() {
         return state.keyState.idempotency.firstNumber();
+    }
+
+    /**
+     * Returns a time after which a log has got no idempotency key. A restored log knows only the time of its last batch, and its source may have
+     * removed later ones.
+     */
+    public long lastKeyMs(LogInfo log) {
+        if (!state.keys().hasRestoredKeys(log.id())) {
+            return log.lastAppendMs();
+        }
+        LogState restored = state.byId.get(log.id());
+        return restored == null || restored.returnedMs() == 0
+                ? Long.MAX_VALUE
+                : Math.max(log.lastAppendMs(), state.clock.rewinds().visible(restored.returnedMs()));
     }
 
     /** Converts the times of a first append for {@link Command.ImportKeys}. */

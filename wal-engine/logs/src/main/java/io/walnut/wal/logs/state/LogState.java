@@ -715,7 +715,7 @@ public final class LogState extends BatchIndex {
      * Copies the whole state of another log, except its id and name, its records and gaps, its leases and its open transactions.
      *
      * @param time converts the times of the creation and of the last append
-     * @param lsn above 0. It replaces the LSN at which the source has last removed records
+     * @param lsn above {@link KeyMetadata#UNKNOWN_LSN}. It replaces the LSN at which the source has last removed records
      */
     public synchronized void adopt(LogState source, LongUnaryOperator time, long lsn) {
         LogState other = source.copy();
@@ -729,7 +729,9 @@ public final class LogState extends BatchIndex {
         own.deletedMs = 0;
         own.lastReturn = LastReturn.NONE;
         own.originalName = "";
-        own.keys = own.keys.withGeneration(0).withForgotten(own.keys.forgottenLsn() == 0 ? 0 : lsn, 0);
+        own.keys = own.keys
+                .withGeneration(0)
+                .withForgotten(own.keys.forgottenLsn() > KeyMetadata.UNKNOWN_LSN ? lsn : 0, 0);
         own.transactions = null;
         own.cursors.changeQueues(queue -> queue.forget(own.compaction.removed()));
         own.cursors.endLeases();
