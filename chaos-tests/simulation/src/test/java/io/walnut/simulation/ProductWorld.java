@@ -266,8 +266,9 @@ public final class ProductWorld implements World {
         letDaysPass(8);
         // Each jump of the clock times out the reads from the archive that the trim of a topic needs.
         boolean _ = scheduler.runUntil(
-                () -> scene.model.logs().stream().allMatch(log -> FinalChecks.isWithinLimits(scene, log)),
-                ROUND.multipliedBy(3));
+                () -> scene.model.logs().stream()
+                        .allMatch(log -> FinalChecks.isWithinLimits(scene, log) && scene.model.isWithinBytes(log)),
+                ROUND.multipliedBy(20));
         reading.verifyAll(random);
         FinalChecks.afterQuietWeek(scene);
         scene.model.requireSettingsApplied(scheduler.millis());

@@ -241,6 +241,10 @@ public final class Model {
         return result.encode();
     }
 
+    public boolean isWithinBytes(ModelLog log) {
+        return removals.isWithinBytes(log);
+    }
+
     /** Checks that the settings of all logs have taken effect, after the leader has had days for that. */
     public void requireSettingsApplied(long timeMs) {
         logs().forEach(log -> removals.requireApplied(log, timeMs));

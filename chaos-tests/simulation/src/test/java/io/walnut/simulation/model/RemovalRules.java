@@ -84,22 +84,29 @@ record RemovalRules(Model model) {
                                 log.setting(Setting.MAX_BYTES)));
     }
 
-    void requireApplied(ModelLog log, long timeMs) {
-        List<ModelRecord> live = log.live().toList();
-        long weekMs = Duration.ofDays(7).toMillis();
+    private static long liveBytes(ModelLog log) {
         // A pack has only the live part of a batch, so a batch that has lost a record may count for less.
         Map<Long, Integer> wholeBatches = new HashMap<>();
-        live.forEach(record -> wholeBatches.put(record.batchOffset, record.batchBytes));
+        log.live().forEach(record -> wholeBatches.put(record.batchOffset, record.batchBytes));
         log.records.values().stream()
                 .filter(record -> !record.isLive())
                 .forEach(record -> wholeBatches.remove(record.batchOffset));
-        long bytes = wholeBatches.values().stream().mapToLong(size -> size).sum();
+        return wholeBatches.values().stream().mapToLong(size -> size).sum();
+    }
+
+    boolean isWithinBytes(ModelLog log) {
+        return !exceeds(liveBytes(log), log.setting(Setting.MAX_BYTES))
+                || log.live().map(record -> record.batchOffset).distinct().count() == 1
+                || model.queues.mayHoldRetention(log);
+    }
+
+    void requireApplied(ModelLog log, long timeMs) {
+        List<ModelRecord> live = log.live().toList();
+        long weekMs = Duration.ofDays(7).toMillis();
         check(
-                !exceeds(bytes, log.setting(Setting.MAX_BYTES))
-                        || live.getFirst().batchOffset == live.getLast().batchOffset
-                        || model.queues.mayHoldRetention(log),
+                isWithinBytes(log),
                 "retention takes effect",
-                () -> log.name + " has " + bytes + " bytes; the settings are " + log.settings);
+                () -> log.name + " has " + liveBytes(log) + " bytes; the settings are " + log.settings);
         check(
                 log.sealed || log.setting(Setting.IDLE_SEAL_MS) == 0 || log.activeMs > timeMs - weekMs,
                 "an idle log seals itself",

@@ -67,6 +67,9 @@ record RestoredCopy(Scene scene, RestoredState expected, long index, RestoredRec
         KnownTopic topic = model.topics()
                 .of(log.nameAt(index))
                 .filter(_ -> log.existsAt(index) || log.isRecoverableAt(index))
+                // The search has put a deleted partition in the place of its successor, which restore-log restores
+                // alone.
+                .filter(_ -> scene.model.find(log.nameAt(index), index).orElse(log) == log)
                 .orElse(null);
         // A later state has the partitions of a topic that was deleted for good only as single logs.
         boolean whole = topic != null
