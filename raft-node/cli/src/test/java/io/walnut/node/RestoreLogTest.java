@@ -31,6 +31,8 @@ import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.node.batch.RecordPage;
 import io.walnut.node.grpc.admin.RemoteImport;
+import io.walnut.protocol.v1.DeleteLogRequest;
+import io.walnut.protocol.v1.LogServiceGrpc;
 import io.walnut.protocol.v1.RecordBatch;
 import io.walnut.wal.logs.LogAncestry;
 import io.walnut.wal.logs.command.Command;
@@ -348,6 +350,31 @@ class RestoreLogTest {
         long before = export.firstRecentKey() + export.recentKeys().size();
         restore(0, "idle-once", "idle-twice");
         assertThat(export.firstRecentKey() + export.recentKeys().size()).isEqualTo(before);
+    }
+
+    @Test
+    void aRestoredTopicKnowsTheIdempotencyKeyOfItsDeletedPartition() throws Exception {
+        var topic = walnut.partitioned("shrunk");
+        topic.create(2, LogSettings.KEEP_ALL);
+        byte[] key = {0};
+        while (!topic.partition(key).name().equals("shrunk/1")) {
+            key[0]++;
+        }
+        Instant kept = walnut.append("shrunk/0", keyed("value")).timestamp();
+        await(() -> walnut.append("shrunk/1", keyed("value")).timestamp().isAfter(kept));
+        topic.append(AppendCondition.idempotencyKey("last"), Record.of(key, key));
+        walnut.admin()
+                .call(
+                        LogServiceGrpc.getDeleteLogMethod(),
+                        DeleteLogRequest.newBuilder()
+                                .setName("shrunk/1")
+                                .setForce(true)
+                                .build());
+        backUp();
+        restore(0, "shrunk", "shrunk-copy");
+        assertThatThrownBy(() -> walnut.partitioned("shrunk-copy")
+                        .append(AppendCondition.idempotencyKey("last"), Record.of(key, key)))
+                .isInstanceOf(WalnutException.LogNotFound.class);
     }
 
     @Test

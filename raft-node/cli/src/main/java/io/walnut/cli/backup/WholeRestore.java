@@ -264,7 +264,8 @@ final class WholeRestore {
         // Appends store their keys in the order of time, so an older key is the copy that an earlier restore has made.
         // Only a log that was itself restored needs those. Copying them for all would double the keys each time.
         boolean needsCopies = sources.stream().anyMatch(log -> state.keys().hasRestoredKeys(log.id()));
-        long toMs = sources.stream().mapToLong(export::lastKeyMs).max().orElseThrow();
+        // The last key of a topic may belong to a partition that has been deleted.
+        long toMs = target.getPartitions() > 0 ? Long.MAX_VALUE : export.lastKeyMs(sources.getFirst());
         long[] latestMs = {0};
         Consumer<FirstAppend> copy = stored -> {
             if (stored.timestampMs() < latestMs[0] && !needsCopies) {
