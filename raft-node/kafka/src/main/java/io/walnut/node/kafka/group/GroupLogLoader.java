@@ -109,6 +109,7 @@ final class GroupLogLoader implements CoordinatorLoader<CoordinatorRecord> {
         }
         recordCount += records.size();
         if (producer.equals(NO_PRODUCER)) {
+            pending.written(records);
             records.forEach(committed);
         } else {
             pending.loaded(producer, fromOffset, records);

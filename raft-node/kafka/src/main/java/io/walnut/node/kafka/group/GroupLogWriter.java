@@ -106,6 +106,7 @@ final class GroupLogWriter implements PartitionWriter {
         }
         try {
             CompletableFuture<?> append = log.append(encoded);
+            pending.written(records);
             records.forEach(heap::stored);
             return reportAfter(append, records.size(), () -> records.forEach(committed));
         } catch (ServiceException e) {
@@ -145,7 +146,7 @@ final class GroupLogWriter implements PartitionWriter {
 
     /** The state machine has already ended the transaction, so its marker is not stored. */
     private long endTransaction(long producerId, boolean commit) {
-        List<GroupRecord> records = commit ? pending.recordsOf(producerId) : List.of();
+        List<GroupRecord> records = commit ? pending.commit(producerId) : List.of();
         records.forEach(heap::stored);
         return reportAfter(CompletableFuture.completedFuture(null), 1, () -> {
             pending.settled(producerId);

@@ -1,5 +1,7 @@
 package io.walnut.node.kafka.group;
 
+import com.google.common.collect.LinkedHashMultimap;
+import com.google.common.collect.SetMultimap;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.coordinator.CoordinatorLog;
 import io.walnut.wal.logs.ProducerEpoch;
@@ -13,6 +15,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
+import java.util.stream.Collectors;
 import org.apache.kafka.common.errors.CoordinatorLoadInProgressException;
 import org.apache.kafka.common.errors.NotCoordinatorException;
 import org.apache.kafka.common.protocol.ApiMessage;
@@ -34,6 +37,9 @@ final class PendingOffsets {
     // Guarded by this. The keys are producer ids.
     private final Map<Long, Unsettled> transactions = new HashMap<>();
     private final Map<Long, CommitAttempt> attempts = new HashMap<>();
+
+    /** For each key, the transactions whose record can still take effect, in the order of these records. Guarded by this. */
+    private final SetMultimap<ApiMessage, Unsettled> writers = LinkedHashMultimap.create();
 
     /** One TxnOffsetCommit. The coordinator reports success even if the state machine has rejected its batch. */
     static final class CommitAttempt {
@@ -103,6 +109,8 @@ final class PendingOffsets {
         Unsettled transaction = transactions.computeIfAbsent(producer.producerId(), _ -> new Unsettled(producer));
         for (GroupRecord record : records) {
             GroupRecord replaced = transaction.records.put(record.key(), record);
+            writers.remove(record.key(), transaction);
+            writers.put(record.key(), transaction);
             heap.add(heapBytes(record) - (replaced == null ? 0 : heapBytes(replaced)));
         }
         return transaction;
@@ -164,16 +172,32 @@ final class PendingOffsets {
         return log.countRecords(batch.from, batch.to) > 0 ? BatchState.COMMITTED : BatchState.ABORTED;
     }
 
-    synchronized List<GroupRecord> recordsOf(long producerId) {
-        return List.copyOf(
-                Objects.requireNonNull(transactions.get(producerId)).records.values());
+    /** Notes records outside a transaction. As in the coordinator, the last record of a key counts, and not the last commit. */
+    synchronized void written(List<GroupRecord> records) {
+        records.forEach(record -> writers.removeAll(record.key()));
+    }
+
+    /** Returns those records of a committed transaction that no later record has replaced. */
+    synchronized List<GroupRecord> commit(long producerId) {
+        Unsettled transaction = Objects.requireNonNull(transactions.get(producerId));
+        List<GroupRecord> current = transaction.records.values().stream()
+                .filter(record -> writers.containsEntry(record.key(), transaction))
+                .toList();
+        for (GroupRecord record : current) {
+            Set<Unsettled> ofKey = writers.get(record.key());
+            ofKey.removeAll(ofKey.stream()
+                    .takeWhile(other -> !other.equals(transaction))
+                    .collect(Collectors.toSet()));
+        }
+        return current;
     }
 
     /** Forgets a transaction once the readers of the coordinator see its outcome. */
     synchronized void settled(long producerId) {
-        heap.add(-recordsOf(producerId).stream()
-                .mapToLong(PendingOffsets::heapBytes)
-                .sum());
-        transactions.remove(producerId);
+        Unsettled transaction = Objects.requireNonNull(transactions.remove(producerId));
+        for (GroupRecord record : transaction.records.values()) {
+            heap.add(-heapBytes(record));
+            writers.remove(record.key(), transaction);
+        }
     }
 }

@@ -377,6 +377,21 @@ class ConsumerGroupsTest {
     }
 
     /** The group has the name of the topic. */
+    @Test
+    void aTransactionThatCommitsLaterDoesNotTieANewerOffsetToAnOldLog() {
+        createTopic(admin, "overtaken", 2);
+        var last = new TopicPartition("overtaken", 1);
+        try (var producer = GroupRequests.producer(cluster, "overtaken", 600_000)) {
+            GroupRequests.begin(producer, last, 5);
+            get(admin.deleteTopics(List.of("overtaken")).all());
+            createTopic(admin, "overtaken", 2);
+            commit(admin, "overtaken", last, 2);
+            producer.commitTransaction();
+        }
+        await(() -> fetch(cluster, "overtaken", last, true).matches("[0-9]+"));
+        assertThat(fetch(cluster, "overtaken", last, true)).isEqualTo("2");
+    }
+
     private static void deletePartition(String log) {
         cluster.walnut()
                 .admin()
