@@ -152,6 +152,29 @@ class KeyVersionsTest {
     }
 
     @Test
+    void aHistoryThatBeginsBehindAnOpenTransactionHasNoGap() throws Exception {
+        walnut.partitioned("behind").create(2, INDEXED);
+        Map<String, Object> settings =
+                Map.of("bootstrap.servers", ports.members.addresses("kafka"), "transactional.id", "behind");
+        try (var kafka = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
+            kafka.initTransactions();
+            kafka.beginTransaction();
+            kafka.send(new ProducerRecord<>("behind", 1, "k", "first")).get();
+            walnut.append("behind/0", put("k", "trimmed"));
+            walnut.append("behind/0", put("k", "kept"));
+            walnut.trim("behind/0", 1);
+            var reader = walnut.history("behind", KEY).read();
+            assertThat(reader.poll(Duration.ofMillis(200))).isNull();
+
+            kafka.commitTransaction();
+
+            assertThat(reader.poll(Duration.ofSeconds(30)).record().value())
+                    .asString(UTF_8)
+                    .isEqualTo("kept");
+        }
+    }
+
+    @Test
     void anOpenTransactionSpoilsOnlyTheVersionsOfItsOwnKeys() throws Exception {
         walnut.partitioned("open").create(2, INDEXED);
         Map<String, Object> settings =

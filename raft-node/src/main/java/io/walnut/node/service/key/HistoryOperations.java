@@ -132,10 +132,12 @@ public final class HistoryOperations {
             case HistoryQuery.Start.Last(long records) -> history.beforeLast(records);
             case HistoryQuery.Start.After(String log, long offset) ->
                 history.after(partition(series, logs, log), offset);
-            case HistoryQuery.Start.Resume _ ->
-                IntStream.range(0, logs.size())
+            case HistoryQuery.Start.Resume _ -> {
+                List<Long> position = IntStream.range(0, logs.size())
                         .mapToObj(number -> number < resumed.size() ? resumed.get(number) : 0L)
                         .toList();
+                yield query.newestFirst() ? position : history.resume(position);
+            }
         };
         HistoryPage page = history.read(from, query.newestFirst(), query.limit());
         // Check for a compaction and for trimmed records after the read, because the index silently omits what they

@@ -95,6 +95,27 @@ final class HistoryScan {
         return start;
     }
 
+    /**
+     * Moves a position past the marks that an open transaction hid when the reader began. If the trim came later, the position is also
+     * below the start of the trimmed partition, and stays there.
+     */
+    List<Long> resume(List<Long> position) throws ServiceException {
+        boolean precedesMarks = ofTopic
+                && IntStream.range(0, parts.size())
+                        .anyMatch(number -> position.get(number)
+                                < replica.keys()
+                                        .supersededEnd(parts.get(number).log.id()));
+        if (!precedesMarks) {
+            return position;
+        }
+        List<Long> start = start();
+        return IntStream.range(0, parts.size())
+                .mapToObj(number -> position.get(number) < parts.get(number).log.startOffset()
+                        ? position.get(number)
+                        : Math.max(position.get(number), start.get(number)))
+                .toList();
+    }
+
     /** Returns the newest offset of the key in a partition that is marked as superseded and passes a test. */
     private OptionalLong newestMarked(int partition, LongPredicate test) throws ServiceException {
         Part part = parts.get(partition);
