@@ -503,6 +503,10 @@ public final class GrowingMap implements Activity {
                 && hasLostALogOf(first)) {
             return;
         }
+        // upgrades.md, for older clients: "Each partition keeps its own idempotency keys", so they go with it.
+        if (!isWhole(writer) && hasLostALogOf(first)) {
+            return;
+        }
         // upgrades.md: "Using a key again with other records is not always refused."
         if (!same
                 && first.perPartition
