@@ -354,25 +354,25 @@ class RestoreLogTest {
 
     @Test
     void aRestoredTopicKnowsTheIdempotencyKeyOfItsDeletedPartition() throws Exception {
-        var topic = walnut.partitioned("shrunk");
+        var topic = walnut.partitioned("narrowed");
         topic.create(2, LogSettings.KEEP_ALL);
         byte[] key = {0};
-        while (!topic.partition(key).name().equals("shrunk/1")) {
+        while (!topic.partition(key).name().equals("narrowed/1")) {
             key[0]++;
         }
-        Instant kept = walnut.append("shrunk/0", keyed("value")).timestamp();
-        await(() -> walnut.append("shrunk/1", keyed("value")).timestamp().isAfter(kept));
+        Instant kept = walnut.append("narrowed/0", keyed("value")).timestamp();
+        await(() -> walnut.append("narrowed/1", keyed("value")).timestamp().isAfter(kept));
         topic.append(AppendCondition.idempotencyKey("last"), Record.of(key, key));
         walnut.admin()
                 .call(
                         LogServiceGrpc.getDeleteLogMethod(),
                         DeleteLogRequest.newBuilder()
-                                .setName("shrunk/1")
+                                .setName("narrowed/1")
                                 .setForce(true)
                                 .build());
         backUp();
-        restore(0, "shrunk", "shrunk-copy");
-        assertThatThrownBy(() -> walnut.partitioned("shrunk-copy")
+        restore(0, "narrowed", "narrowed-copy");
+        assertThatThrownBy(() -> walnut.partitioned("narrowed-copy")
                         .append(AppendCondition.idempotencyKey("last"), Record.of(key, key)))
                 .isInstanceOf(WalnutException.LogNotFound.class);
     }

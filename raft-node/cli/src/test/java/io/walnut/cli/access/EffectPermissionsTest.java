@@ -651,16 +651,16 @@ class EffectPermissionsTest {
 
     @Test
     void theConditionOfAWriterThatMayFenceOnlyOnePartitionAppliesToTheTopic() throws Exception {
-        admin.java.partitioned("guest").create(2, LogSettings.KEEP_ALL.withIndexKeys(true));
-        admin.java.append("guest/1", Record.of("taken".getBytes(UTF_8), new byte[1]));
-        admin.command("acl add user read --topic guest");
-        admin.command("acl add user write --topic guest/0");
+        admin.java.partitioned("visitor").create(2, LogSettings.KEEP_ALL.withIndexKeys(true));
+        admin.java.append("visitor/1", Record.of("taken".getBytes(UTF_8), new byte[1]));
+        admin.command("acl add user read --topic visitor");
+        admin.command("acl add user write --topic visitor/0");
         Consumer<String> appendIfAbsent = key -> user.java
                 .admin()
                 .call(
                         LogServiceGrpc.getAppendMethod(),
                         AppendRequest.newBuilder()
-                                .setKeyedLog("guest/0")
+                                .setKeyedLog("visitor/0")
                                 .setBatch(Batches.of("value"))
                                 .setTopicPart(TopicPart.getDefaultInstance())
                                 .setWriterEpoch(5)
@@ -670,8 +670,8 @@ class EffectPermissionsTest {
         assertThatThrownBy(() -> appendIfAbsent.accept("taken")).isInstanceOf(WalnutException.KeyMismatch.class);
 
         appendIfAbsent.accept("free");
-        assertThat(admin.java.details("guest/0").writerEpoch()).isEqualTo(5);
-        assertThat(admin.java.details("guest/1").writerEpoch()).isZero();
+        assertThat(admin.java.details("visitor/0").writerEpoch()).isEqualTo(5);
+        assertThat(admin.java.details("visitor/1").writerEpoch()).isZero();
     }
 
     @Test
