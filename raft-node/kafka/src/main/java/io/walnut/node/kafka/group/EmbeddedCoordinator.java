@@ -15,9 +15,11 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.stream.Collectors;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.internals.Plugin;
 import org.apache.kafka.common.message.JoinGroupRequestData;
@@ -96,7 +98,8 @@ final class EmbeddedCoordinator implements AutoCloseable {
         this.startedWith = settings.ofCoordinators().ofGroups();
         this.config = configure(startedWith);
         this.kafka = start(loader, writer, config, settings, new ShareState(service, topics, settings), metrics);
-        this.images = new TopicImages(topics, service.coordinators(), heap, log.writerEpoch(), kafka::onMetadataUpdate);
+        this.images = new TopicImages(
+                topics, service.coordinators(), heap, pending, log.writerEpoch(), kafka::onMetadataUpdate);
     }
 
     private static GroupCoordinatorConfig configure(Map<String, String> changed) {
@@ -226,7 +229,8 @@ final class EmbeddedCoordinator implements AutoCloseable {
     TxnOffsetCommitResponseData commitInTransaction(RequestContext context, TxnOffsetCommitRequestData request)
             throws ServiceException {
         settleTransactions();
-        PendingOffsets.CommitAttempt attempt = pending.beginAttempt(request.producerId());
+        Set<String> names = request.topics().stream().map(topic -> topic.name()).collect(Collectors.toSet());
+        PendingOffsets.CommitAttempt attempt = pending.beginAttempt(request.producerId(), names);
         TxnOffsetCommitResponseData response =
                 lifetime.await(kafka.commitTransactionalOffsets(context, request, BufferSupplier.NO_CACHING)
                         .whenComplete((_, _) -> pending.endAttempt(request.producerId())));

@@ -7,8 +7,11 @@ import io.walnut.node.service.coordinator.CoordinatorLog;
 import io.walnut.wal.logs.ProducerEpoch;
 import io.walnut.wal.logs.gaps.OffsetRanges;
 import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
 import java.util.EnumSet;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -20,6 +23,7 @@ import org.apache.kafka.common.errors.CoordinatorLoadInProgressException;
 import org.apache.kafka.common.errors.NotCoordinatorException;
 import org.apache.kafka.common.protocol.ApiMessage;
 import org.apache.kafka.common.requests.TransactionResult;
+import org.apache.kafka.coordinator.group.generated.OffsetCommitKey;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,9 +45,17 @@ final class PendingOffsets {
     /** For each key, the transactions whose record can still take effect, in the order of these records. Guarded by this. */
     private final SetMultimap<ApiMessage, Unsettled> writers = LinkedHashMultimap.create();
 
+    /** The names of the topics whose old offsets the coordinator is deleting. Guarded by this. */
+    private Set<String> beingRemoved = Set.of();
+
     /** One TxnOffsetCommit. The coordinator reports success even if the state machine has rejected its batch. */
     static final class CommitAttempt {
+        final Set<String> topics;
         volatile @Nullable ServiceException rejection;
+
+        CommitAttempt(Set<String> topics) {
+            this.topics = topics;
+        }
     }
 
     private enum BatchState {
@@ -80,8 +92,12 @@ final class PendingOffsets {
         add(producer, records).batches.add(new BatchRange(fromOffset, fromOffset + records.size()));
     }
 
-    synchronized CommitAttempt beginAttempt(long producerId) {
-        var attempt = new CommitAttempt();
+    synchronized CommitAttempt beginAttempt(long producerId, Set<String> topics) {
+        if (!Collections.disjoint(beingRemoved, topics)) {
+            throw new CoordinatorLoadInProgressException(
+                    "the offsets of an earlier topic are being deleted; try again");
+        }
+        var attempt = new CommitAttempt(topics);
         if (attempts.putIfAbsent(producerId, attempt) != null) {
             throw new CoordinatorLoadInProgressException(
                     "an earlier commit of this producer is in progress; try again");
@@ -91,6 +107,29 @@ final class PendingOffsets {
 
     synchronized void endAttempt(long producerId) {
         attempts.remove(producerId);
+    }
+
+    /**
+     * Returns those of the names under which no offset is pending, and keeps that true until {@link #endRemoval}. The coordinator deletes the
+     * offsets of a topic by its name, so it would otherwise also delete those of a later topic.
+     */
+    synchronized Set<String> beginRemoval(Collection<String> topics) {
+        beingRemoved = new HashSet<>(topics);
+        if (!topics.isEmpty()) {
+            attempts.values().forEach(attempt -> beingRemoved.removeAll(attempt.topics));
+            for (Unsettled transaction : transactions.values()) {
+                for (ApiMessage key : transaction.records.keySet()) {
+                    if (key instanceof OffsetCommitKey offset) {
+                        beingRemoved.remove(offset.topic());
+                    }
+                }
+            }
+        }
+        return Set.copyOf(beingRemoved);
+    }
+
+    synchronized void endRemoval() {
+        beingRemoved = Set.of();
     }
 
     /** Registers a batch that is about to be appended. {@link #appended} or {@link #rejected} must follow. */

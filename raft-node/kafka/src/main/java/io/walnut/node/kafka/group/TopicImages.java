@@ -48,6 +48,7 @@ final class TopicImages {
     private final Topics topics;
     private final CoordinatorOperations logs;
     private final GroupHeap heap;
+    private final PendingOffsets pending;
     private final BiConsumer<MetadataDelta, MetadataImage> coordinator;
 
     private final Map<ApiMessage, ConsumerGroupMemberMetadataValue> members = new ConcurrentHashMap<>();
@@ -66,11 +67,13 @@ final class TopicImages {
             Topics topics,
             CoordinatorOperations logs,
             GroupHeap heap,
+            PendingOffsets pending,
             long writerEpoch,
             BiConsumer<MetadataDelta, MetadataImage> coordinator) {
         this.topics = topics;
         this.logs = logs;
         this.heap = heap;
+        this.pending = pending;
         this.coordinator = coordinator;
         this.version = writerEpoch << 32;
     }
@@ -128,8 +131,15 @@ final class TopicImages {
         // These include topics that were deleted before this coordinator started, and so were never in its image.
         Map<Uuid, String> deleted =
                 new HashMap<>(Maps.filterEntries(withOffsets, topic -> isGone(topic.getKey(), topic.getValue())));
-        withOffsets.keySet().removeAll(deleted.keySet());
-        publish(usedTopics(), deleted);
+        try {
+            if (deleted.values().retainAll(pending.beginRemoval(deleted.values()))) {
+                usageChanged.set(true); // the others are left for the next call
+            }
+            withOffsets.keySet().removeAll(deleted.keySet());
+            publish(usedTopics(), deleted);
+        } finally {
+            pending.endRemoval();
+        }
     }
 
     /** A deleted topic keeps its offsets for as long as it can be brought back. Requests do not see them, because they compare topic ids. */
@@ -186,10 +196,12 @@ final class TopicImages {
             boolean sameId = known != null && topic != null && known.id().equals(topic.id());
             if (known != null && !sameId) {
                 // The coordinator notifies subscribers by topic name, and drops offsets by topic id. A made-up id
-                // therefore keeps the offsets of a topic that is not gone for good.
+                // therefore keeps the offsets of a topic that the caller has not listed as deleted.
                 Uuid id = known.id();
                 deleted.put(
-                        isGone(id, name) ? id : new Uuid(~id.getMostSignificantBits(), id.getLeastSignificantBits()),
+                        deleted.containsKey(id)
+                                ? id
+                                : new Uuid(~id.getMostSignificantBits(), id.getLeastSignificantBits()),
                         name);
                 next = new TopicsImage(
                         next.topicsById().removed(known.id()),

@@ -24,6 +24,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.List;
@@ -390,6 +391,37 @@ class ConsumerGroupsTest {
         }
         await(() -> fetch(cluster, "overtaken", last, true).matches("[0-9]+"));
         assertThat(fetch(cluster, "overtaken", last, true)).isEqualTo("2");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void thePurgeOfATopicSparesTheOffsetOfALaterOneWithItsName(boolean laterOneIsPending) {
+        String name = "purged-" + laterOneIsPending;
+        TopicPartition partition = createTopic(admin, name, 1);
+        commit(admin, name, partition, 1);
+        TopicPartition witness = createTopic(admin, name + "-witness", 1);
+        commit(admin, name, witness, 1);
+        try (var producer = GroupRequests.producer(cluster, name, 600_000)) {
+            if (!laterOneIsPending) {
+                GroupRequests.begin(producer, partition, 5);
+            }
+            get(admin.deleteTopics(List.of(name, witness.topic())).all());
+            createTopic(admin, name, 1);
+            if (laterOneIsPending) {
+                GroupRequests.begin(producer, partition, 2);
+            } else {
+                commit(admin, name, partition, 2);
+            }
+            long end = cluster.walnut().describe(Groups.LOG_NAME).endOffset();
+            cluster.walnut().listDeleted(name).stream()
+                    .sorted(Comparator.comparing(deleted -> deleted.name()))
+                    .forEach(cluster.walnut()::purge);
+            await(() ->
+                    cluster.walnut().describe(Groups.LOG_NAME).endOffset() > end); // the witness has lost its offset
+            producer.commitTransaction();
+        }
+        await(() -> fetch(cluster, name, partition, true).matches("-?[0-9]+"));
+        assertThat(fetch(cluster, name, partition, true)).isEqualTo("2");
     }
 
     private static void deletePartition(String log) {
