@@ -100,12 +100,7 @@ final class HistoryScan {
      * below the start of the trimmed partition, and stays there.
      */
     List<Long> resume(List<Long> position) throws ServiceException {
-        boolean precedesMarks = ofTopic
-                && IntStream.range(0, parts.size())
-                        .anyMatch(number -> position.get(number)
-                                < replica.keys()
-                                        .supersededEnd(parts.get(number).log.id()));
-        if (!precedesMarks) {
+        if (!ofTopic || !continuesWithMark(position)) {
             return position;
         }
         List<Long> start = start();
@@ -114,6 +109,19 @@ final class HistoryScan {
                         ? position.get(number)
                         : Math.max(position.get(number), start.get(number)))
                 .toList();
+    }
+
+    /** A trim marks all older records of its keys that are hidden, so it is enough to look at the next one. */
+    private boolean continuesWithMark(List<Long> position) throws ServiceException {
+        for (int number = 0; number < parts.size(); number++) {
+            Part part = parts.get(number);
+            long end = Math.min(part.end, replica.keys().supersededEnd(part.log.id()));
+            KeyOffsets next = offsets(part, position.get(number), end, false);
+            if (next.hasNext() && replica.keys().isSuperseded(part.log.id(), next.peek())) {
+                return true;
+            }
+        }
+        return false;
     }
 
     /** Returns the newest offset of the key in a partition that is marked as superseded and passes a test. */
