@@ -147,6 +147,13 @@ public final class LogLookup {
         return resolve(call, name, Consistency.COMMITTED);
     }
 
+    /** Like {@link #resolveAtLeader}, for a call that may find nothing to change. A deposed leader would then report a success. */
+    public LogSeries resolveAtConfirmedLeader(CallContext call, TopicName name) throws ServiceException {
+        ArgumentChecks.checkLogName(name.name());
+        leader.requireLeader();
+        return resolve(call, name, Consistency.LINEARIZABLE);
+    }
+
     private Optional<LogSeries> resolveLocally(TopicName name) {
         return (name.partitionsFirst() ? names.partitionsOf(name.name()) : Optional.<LogSeries>empty())
                 .or(() -> names.resolve(name.name()))

@@ -148,7 +148,7 @@ public final class TopicOperations {
     public LogSeries findAtLeader(CallContext call, ServiceOperation operation, TopicName name)
             throws ServiceException {
         admit(call, operation, name);
-        return lookup.resolveAtLeader(call, name);
+        return lookup.resolveAtConfirmedLeader(call, name);
     }
 
     private void admit(CallContext call, ServiceOperation operation, TopicName name) throws ServiceException {
