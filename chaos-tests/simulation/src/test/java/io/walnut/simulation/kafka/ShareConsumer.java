@@ -327,6 +327,9 @@ final class ShareConsumer {
 
     /** A session stays at its node, so a leader delivers again the records that sessions at other nodes have acquired. */
     private void requireEarlierTermsUndone(ModelLog log, Moment asked) {
+        if (scene.group.leader().filter(leader -> leader.id.equals(asked.node)).isEmpty()) {
+            return; // a deposed leader that has nothing to deliver does not notice the locks of its successor
+        }
         group.locks.removeIf(lock -> !isStillLocked(lock));
         group.locks.forEach(lock -> check(
                 !lock.record.log.equals(log) || lock.asked.node.equals(asked.node),
