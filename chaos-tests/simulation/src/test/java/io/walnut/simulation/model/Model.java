@@ -215,6 +215,9 @@ public final class Model {
         try {
             command = Command.decode(encoded.duplicate());
             versionBefore = replica.version();
+            if (command instanceof Command.Rewind) {
+                clocks.rewinding(replica.timeMs() - nowMs, nowMs, index);
+            }
             Map<Operation, Set<Trait>> situation =
                     Map.copyOf(Maps.transformValues(Operation.of(command, this), subjects -> Trait.of(this, subjects)));
             result = replica.apply(index, encoded.duplicate());

@@ -66,6 +66,19 @@ public final class WrongClocks {
         });
     }
 
+    /** The undoing of a rewind can put the time ahead again. The next rewind then outlasts the faults, and can be undone too. */
+    void rewinding(long distanceMs, long nowMs, long index) {
+        boolean isCovered = faults.stream()
+                .anyMatch(fault -> fault.harmful
+                        && (fault.lasts() || fault.endedMs + fault.aheadMs + SETTLE_MS >= nowMs + distanceMs));
+        if (!isCovered && distanceMs > 0 && distanceMs <= totalSlack()) {
+            var fault = new Fault(distanceMs, distanceMs, true);
+            fault.endedMs = nowMs;
+            fault.endedIndex = index;
+            faults.add(fault);
+        }
+    }
+
     /** A rewind can be undone until the clocks have caught up with the time that was ahead. */
     void committed(long index, long nowMs) {
         for (Fault fault : faults) {
