@@ -87,6 +87,7 @@ public final class TopicUse implements Activity {
             reasons.copyingDeletes(Scene.TOPIC + "/" + number, records);
         }
         reasons.needs(repeats ? StateVersion.KEY_CHECKS : StateVersion.SETTINGS);
+        long beganIndex = model.index();
         List<TopicRouter.Appended> parts = client.call(
                 repeats ? 4 : 1,
                 reasons,
@@ -95,14 +96,16 @@ public final class TopicUse implements Activity {
             check(
                     payload.value() == null
                             || model.promises.copies(payload).stream()
-                                    .anyMatch(copy -> parts.stream().anyMatch(part -> holds(part, copy))),
+                                    .anyMatch(copy -> parts.stream().anyMatch(part -> holds(part, copy, beganIndex))),
                     "an acknowledged record is at its offset",
                     () -> payload + " is not in " + parts);
         }
     }
 
-    private static boolean holds(TopicRouter.Appended part, ModelRecord record) {
-        return record.log.hasHadName(part.log(), record.appendedIndex)
+    /** The log may have got another name during the call. */
+    private static boolean holds(TopicRouter.Appended part, ModelRecord record, long beganIndex) {
+        return record.log.id == part.receipt().logId()
+                && record.log.hasHadName(part.log(), beganIndex)
                 && record.offset >= part.receipt().firstOffset()
                 && record.offset < part.receipt().nextOffset();
     }
