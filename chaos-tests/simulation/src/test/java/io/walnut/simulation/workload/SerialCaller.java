@@ -2,6 +2,7 @@ package io.walnut.simulation.workload;
 
 import static io.walnut.node.simulation.BrokenRule.check;
 
+import com.google.common.collect.Maps;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.simulation.cluster.SimulatedNode;
 import io.walnut.simulation.model.ModelLog;
@@ -10,7 +11,10 @@ import io.walnut.wal.logs.command.Command;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.function.BiPredicate;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 
 /** Makes a client's calls one at a time, and tells their effects on some logs from those of other clients. */
 public final class SerialCaller {
@@ -78,6 +82,9 @@ public final class SerialCaller {
             return Reply.refusal(ServiceException.unavailable("an earlier call may still take effect"));
         }
         String before = state();
+        Set<List<Object>> cursorsBefore = scene.model.logs().stream()
+                .flatMap(log -> log.cursors.keySet().stream().map(cursor -> List.<Object>of(log.id, cursor)))
+                .collect(Collectors.toSet());
         long beganIndex = scene.model.index();
         changed = false;
         lastState = before;
@@ -92,12 +99,16 @@ public final class SerialCaller {
         }
         // queues.md: the dead-letter log "is created first, so it remains, empty, if a permission is revoked during the
         // call, or if the queue's name is leased or the log has too many cursors". Bug: refusal-after-the-effect.
-        boolean late = (reply.code() == ServiceException.Code.PERMISSION_DENIED
-                        && !scene.model.accessAt(beganIndex).equals(scene.model.accessAt(scene.model.index())))
+        boolean revoked = reply.code() == ServiceException.Code.PERMISSION_DENIED
+                && !scene.model.accessAt(beganIndex).equals(scene.model.accessAt(scene.model.index()));
+        boolean late = revoked
                 || scene.model.hasRefused(Reason.CURSOR_LEASED, beganIndex)
                 || scene.model.hasRefused(Reason.TOO_MANY_CURSORS, beganIndex);
+        // queues.md: the queue of a share group "remains if a permission is revoked during that fetch".
         String after = state(
-                log -> late && log.createdIndex > beganIndex && log.name.endsWith(".dead-letters") && log.end == 0);
+                log -> late && log.createdIndex > beganIndex && log.name.endsWith(".dead-letters") && log.end == 0,
+                (log, cursor) ->
+                        revoked && cursor.startsWith("share/") && !cursorsBefore.contains(List.of(log.id, cursor)));
         check(
                 inDoubt || reply.ok() || !changed || after.equals(before) || (late && disturbed),
                 "a refused call changes nothing",
@@ -111,10 +122,10 @@ public final class SerialCaller {
 
     /** Returns a text that changes with the client's logs. */
     public String state() {
-        return state(_ -> false);
+        return state(_ -> false, (_, _) -> false);
     }
 
-    private String state(Predicate<ModelLog> ignored) {
+    private String state(Predicate<ModelLog> ignored, BiPredicate<ModelLog, String> ignoredCursor) {
         return scene.model.logs().stream()
                 .filter(log -> owns.test(log.name) && !ignored.test(log))
                 .map(log -> List.of(
@@ -127,7 +138,7 @@ public final class SerialCaller {
                         log.sealed,
                         log.writerEpoch,
                         log.alteredIndex,
-                        log.cursors))
+                        Maps.filterKeys(log.cursors, cursor -> !ignoredCursor.test(log, cursor))))
                 .toList()
                 .toString();
     }
