@@ -17,13 +17,17 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Random seeds find each planted bug. A bug's file names the rules of which one must be broken. */
+/**
+ * Random seeds find each planted bug. A bug's file names the rules of which one must be broken. If the bug is rare, it also names the
+ * activities that every seed gets.
+ */
 @Tag("slow")
 class SimulatedBugsTest {
     static final Path BUGS = Path.of("src/test/resources/bugs");
     private static final int MINUTES = 8;
 
     private static final String BREAKS = "# breaks:";
+    private static final String ACTIVITIES = "# activities:";
     private static final String NO_SHRINKING = "-Dwalnut.shrink-runs=0";
     private static final Pattern FAILURE = Pattern.compile("Seed (\\d+) of \\w+ breaks the rule \"(.*)\"\\. Its trace");
 
@@ -55,14 +59,13 @@ class SimulatedBugsTest {
                 .getCodeSource()
                 .getLocation()
                 .toURI());
-        List<String> listed = Files.readAllLines(BUGS.resolve(bug)).stream()
-                .filter(line -> line.startsWith(BREAKS))
-                .flatMap(line -> Splitter.on('|').trimResults().splitToStream(line.substring(BREAKS.length())))
-                .toList();
+        List<String> listed = header(bug, BREAKS);
+        String activities = "-Dwalnut.activity=" + String.join(",", header(bug, ACTIVITIES));
         String world = "-Dwalnut.world=" + (bug.startsWith("repair-") ? "repair" : "product");
         List<String> options = List.of(
                 "-javaagent:" + agent + "=script:" + BUGS.resolve(bug),
                 world,
+                activities,
                 "-Dwalnut.first-failure=true",
                 NO_SHRINKING);
         long endNanos = System.nanoTime() + TimeUnit.MINUTES.toNanos(MINUTES);
@@ -81,9 +84,17 @@ class SimulatedBugsTest {
             }
             // A bug can break further rules. The search goes on if the planted bug is what the seed has found.
             seed = Long.parseLong(failure.group(1));
-            assertThat(SimulationProcess.run(directory, List.of(world, "-Dwalnut.seed=" + seed, NO_SHRINKING), "0"))
+            List<String> withoutBug = List.of(world, activities, "-Dwalnut.seed=" + seed, NO_SHRINKING);
+            assertThat(SimulationProcess.run(directory, withoutBug, "0"))
                     .as("seed %d without the planted bug", seed)
                     .contains("Passed, with the digest");
         }
+    }
+
+    private static List<String> header(String bug, String prefix) throws IOException {
+        return Files.readAllLines(BUGS.resolve(bug)).stream()
+                .filter(line -> line.startsWith(prefix))
+                .flatMap(line -> Splitter.on('|').trimResults().splitToStream(line.substring(prefix.length())))
+                .toList();
     }
 }
