@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.collect.Lists;
 import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
@@ -25,6 +26,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -69,6 +71,21 @@ class SupersededHistoryTest {
 
         walnut.trim("t/0", 2);
         assertThat(history()).containsExactly("d");
+    }
+
+    @Test
+    void aMarkIsFoundBehindManyRecordsAndTheMarksOfOtherKeys() {
+        walnut.append("t/1", put("a"));
+        walnut.append("t/0", put("b"));
+        List<String> later = IntStream.range(0, 300).mapToObj(i -> "c" + i).toList();
+        for (List<String> values : Lists.partition(later, 100)) {
+            walnut.append("t/1", values.stream().map(SupersededHistoryTest::put).toArray(Record[]::new));
+            walnut.append("t/1", otherKey());
+        }
+        walnut.append("t/0", otherKey());
+
+        walnut.trim("t/0", 2);
+        assertThat(history()).isEqualTo(later);
     }
 
     @Test

@@ -133,6 +133,8 @@ final class HistoryScan {
             if (replica.keys().isSuperseded(part.log.id(), offset) && test.test(offset)) {
                 return OptionalLong.of(offset);
             }
+            // Each page comes here, so it must not visit the whole history for the sake of another key's mark.
+            offsets.searchOnlyBelow(replica.keys().supersededEnd(part.log.id(), offset));
         }
         return OptionalLong.empty();
     }

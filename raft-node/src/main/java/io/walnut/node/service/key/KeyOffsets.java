@@ -93,6 +93,11 @@ final class KeyOffsets {
         return fetched.removeFirst();
     }
 
+    /** Ends further searches of the index below an offset. The offsets that have been fetched stay. */
+    void searchOnlyBelow(long offset) {
+        to = Math.min(to, offset);
+    }
+
     /** Returns where another search in the same direction would continue. */
     long position() {
         return backwards ? (fetched.isEmpty() ? to : peek() + 1) : fetched.isEmpty() ? from : peek();

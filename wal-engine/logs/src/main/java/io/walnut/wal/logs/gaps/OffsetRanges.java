@@ -191,6 +191,15 @@ public final class OffsetRanges {
         return range < size() && from(range) <= offset ? to(range) : offset;
     }
 
+    /** Returns the highest offset below this one that is in the set, or -1. */
+    public long previous(long offset) {
+        int range = search(offset - 1);
+        if (range < size() && from(range) < offset) {
+            return offset - 1;
+        }
+        return range == 0 ? -1 : to(range - 1) - 1;
+    }
+
     /** Returns the start of the range that contains {@code offset - 1}, or {@code offset} if there is none. */
     public long skipBack(long offset) {
         int range = search(offset - 1);

@@ -5,7 +5,6 @@ import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.command.FirstAppend;
 import io.walnut.wal.logs.command.KeyChecks;
 import io.walnut.wal.logs.command.KeyHash;
-import io.walnut.wal.logs.gaps.OffsetRanges;
 import io.walnut.wal.logs.state.LogState;
 import io.walnut.wal.logs.state.LogsById;
 import java.nio.ByteBuffer;
@@ -82,9 +81,13 @@ public final class Keys {
 
     /** Returns an offset at and above which {@link #isSuperseded} is false for every value. */
     public long supersededEnd(long logId) {
+        return supersededEnd(logId, Long.MAX_VALUE);
+    }
+
+    /** Like {@link #supersededEnd(long)}, for the values below an offset. */
+    public long supersededEnd(long logId, long below) {
         LogState log = byId.get(logId);
-        OffsetRanges marked = log == null ? OffsetRanges.NONE : log.superseded();
-        return marked.size() == 0 ? 0 : marked.to(marked.size() - 1);
+        return log == null ? 0 : log.superseded().previous(below) + 1;
     }
 
     /**

@@ -86,6 +86,7 @@ class OffsetRangesTest {
             int at = random.nextInt(OFFSETS);
             assertThat(ranges.skip(at)).isEqualTo(model.nextClearBit(at));
             assertThat(ranges.skipBack(at)).isEqualTo(model.previousClearBit(at - 1) + 1);
+            assertThat(ranges.previous(at)).isEqualTo(model.previousSetBit(at - 1));
             assertThat(ranges.next(at)).isEqualTo(model.nextSetBit(at) < 0 ? Long.MAX_VALUE : model.nextSetBit(at));
         }
     }
