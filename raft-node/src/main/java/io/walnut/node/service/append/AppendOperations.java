@@ -106,7 +106,8 @@ public final class AppendOperations {
         this.wait = wait;
         this.quotas = quotas;
         this.letterLogs = letterLogs;
-        this.keys = new KeyLookups(replica, leader, wait, config.limits().batchBytes());
+        this.keys =
+                new KeyLookups(replica, leader, lookup, wait, config.limits().batchBytes());
         this.limits = config.limits();
         this.largestBatchBytes = config.largestBatchBytes();
         this.timeoutNanos = config.append().timeout().toNanos();
