@@ -126,9 +126,10 @@ class BrokersTest {
             cluster.stop((leader + 1) % 3 + 1);
             await("the node is left out", () -> metadata(port).brokers().size() == 2);
             cluster.stop(leader);
-            await("it knows no leader", () -> metadata(port).controller() == null);
+            await("it knows no leader", () -> partition(port).leaderId() == MetadataResponse.NO_LEADER_ID);
 
             assertThat(metadata(port).brokers()).hasSize(3);
+            assertThat(metadata(port).controller()).extracting(Node::port).isEqualTo(port);
         }
     }
 
