@@ -507,6 +507,14 @@ public final class GrowingMap implements Activity {
         if (!isWhole(writer) && hasLostALogOf(first)) {
             return;
         }
+        // upgrades.md: "A repeat with a condition is refused if numbered logs refuse that condition."
+        if (reply.code() == Code.REFUSED
+                && countCopies(records) == before
+                && first.perPartition
+                && first.append.conditionKey() != null
+                && map.mayRefuse()) {
+            return;
+        }
         // upgrades.md: "Using a key again with other records is not always refused."
         if (!same
                 && first.perPartition
