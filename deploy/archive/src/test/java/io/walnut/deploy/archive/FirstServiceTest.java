@@ -90,7 +90,8 @@ class FirstServiceTest {
     }
 
     private static String output(String start) throws Exception {
-        return archive.succeed(shell(line(start).replace("./walnut", "bin/walnut")));
+        String output = archive.succeed(shell(line(start).replace("./walnut", "bin/walnut")));
+        return output.replaceAll("(?m)^walnut: waiting for .*\n", ""); // a slow machine adds these to standard error
     }
 
     /** Returns the line of the page that begins with these words. */
