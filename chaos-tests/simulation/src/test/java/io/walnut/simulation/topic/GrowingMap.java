@@ -118,7 +118,7 @@ public final class GrowingMap implements Activity {
         for (int left = 1 + random.nextInt(4); left > 0 && isMap(); left--) {
             TopicWriter writer = Scene.pick(random, writers);
             String key = Scene.pick(random, KEYS);
-            switch (random.nextInt(29)) {
+            switch (random.nextInt(30)) {
                 case 0, 1, 2, 3, 4 ->
                     write(random, writer, mayAddId(random, writer, Append.of(newRecords(random), topic.epoch())));
                 case 5, 6 -> repeat(random, writer);
@@ -132,6 +132,7 @@ public final class GrowingMap implements Activity {
                 case 25 -> accounts.createAfterTrim(random, user, TOPIC);
                 case 26 -> repeatAfterDeletion(random, writer);
                 case 27, 28 -> trimAcrossGrowth(random, key);
+                case 29 -> moveToSameOffset(random, writer, key);
                 case 12 -> putElsewhere(random, key);
                 case 13, 14 -> writeAcrossGrowth(random, key);
                 case 15 -> appendWithVagueCondition(random, writer, key);
@@ -393,11 +394,13 @@ public final class GrowingMap implements Activity {
 
     /** As librdkafka does, with its other partitioner. */
     private void putElsewhere(RandomGenerator random, String key) throws InterruptedException {
-        ModelLog log = Scene.pick(random, topic.partitions());
-        WrittenRecord record = put(key);
-        NewBatch batch = NewBatch.of(log.name, WrittenRecord.encode(List.of(record)), 1, "")
+        appendTo(Scene.pick(random, topic.partitions()), List.of(put(key)));
+    }
+
+    private void appendTo(ModelLog log, List<WrittenRecord> records) throws InterruptedException {
+        NewBatch batch = NewBatch.of(log.name, WrittenRecord.encode(records), records.size(), "")
                 .withConditions(OptionalLong.empty(), topic.epoch());
-        user.say("appends " + record + " to " + log.name);
+        user.say("appends " + records + " to " + log.name);
         var _ = Reply.call(
                 user,
                 1,
@@ -596,6 +599,28 @@ public final class GrowingMap implements Activity {
         if (random.nextBoolean()) {
             get(random, writer, key);
         }
+        setIfAsSeen(random, writer, key);
+    }
+
+    /** Between a get and its condition, the key gets the same offset in another partition. Bug: offset-alone-never-refused. */
+    private void moveToSameOffset(RandomGenerator random, TopicWriter writer, String key) throws InterruptedException {
+        get(random, writer, key);
+        KeyMap.Found found = seen.getOrDefault(key, Optional.empty()).orElse(null);
+        List<ModelLog> shorter = topic.partitions().stream()
+                .filter(log -> found != null && log.end <= found.offset() && found.offset() - log.end < 10)
+                .toList();
+        if (!shorter.isEmpty()) {
+            ModelLog log = Scene.pick(random, shorter);
+            appendTo(
+                    log,
+                    Stream.generate(() -> put(key))
+                            .limit(found.offset() - log.end + 1)
+                            .toList());
+            setIfAsSeen(random, writer, key);
+        }
+    }
+
+    private void setIfAsSeen(RandomGenerator random, TopicWriter writer, String key) throws InterruptedException {
         KeyMap.Found expected = seen.getOrDefault(key, Optional.empty()).orElse(null);
         List<WrittenRecord> records =
                 random.nextInt(4) == 0 ? List.of(put(Scene.pick(random, KEYS)), put(key)) : List.of(put(key));
