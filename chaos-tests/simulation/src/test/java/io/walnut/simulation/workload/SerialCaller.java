@@ -138,6 +138,7 @@ public final class SerialCaller {
                         log.sealed,
                         log.writerEpoch,
                         log.alteredIndex,
+                        scene.model.topics.isDeclared(log),
                         Maps.filterKeys(log.cursors, cursor -> !ignoredCursor.test(log, cursor))))
                 .toList()
                 .toString();
