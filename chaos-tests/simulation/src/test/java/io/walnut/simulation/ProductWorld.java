@@ -162,7 +162,7 @@ public final class ProductWorld implements World {
         var backups = new Backups(scene, packs, this::continueOn);
         var writer = new Writing(scene, "Writer 1");
         var mishaps = new Mishaps(scene);
-        var smallHeap = new SmallHeap(scene);
+        var smallHeap = new SmallHeap(scene, WANTED.contains("SmallHeap"));
         activities = List.of(
                 mishaps,
                 backups,

@@ -53,11 +53,14 @@ public final class SmallHeap implements Activity {
     /** 0 if the heap is large. */
     private final long limitBytes;
 
-    public SmallHeap(Scene scene) {
+    /** @param always whether the heap is small in every seed */
+    public SmallHeap(Scene scene, boolean always) {
         this.scene = scene;
         this.hoarder = new SimulatedClient(scene, "The hoarder");
         this.consumer = new SimulatedClient(scene, "The failing consumer");
-        long chosen = Scene.pick(scene.scheduler.random(), List.of(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 12_000, 24_000));
+        long chosen = Scene.pick(
+                scene.scheduler.random(),
+                always ? List.of(12_000, 24_000) : List.of(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 12_000, 24_000));
         // A restored cluster might begin above the limit.
         this.limitBytes = scene.model.index() < 2 ? chosen : 0;
         if (limitBytes > 0) {
