@@ -43,6 +43,7 @@ public final class SmallHeap implements Activity {
     private static final int SLACK_BYTES = 6_000;
 
     private static final String QUEUE = "failing";
+    private static final String IDLE_QUEUE = "idle";
     private static final String BACKLOG = "backlog";
     private static final List<String> HOARDS = List.of("h0", "h1", "h2", "h3");
 
@@ -214,7 +215,7 @@ public final class SmallHeap implements Activity {
             createBacklog();
         }
         for (int round = 0; round < 3; round++) {
-            List<JobOperations.Answer> answers = take().stream()
+            List<JobOperations.Answer> answers = take(QUEUE, 10).stream()
                     .map(job -> new JobOperations.Answer(
                             job.receipt().toString(),
                             Settlement.Outcome.RELEASE,
@@ -228,6 +229,24 @@ public final class SmallHeap implements Activity {
                         (node, call) -> node.service().jobs().settle(call, BACKLOG, QUEUE, answers, List.of()));
             }
         }
+        finishOneJob();
+    }
+
+    /** A queue without unfinished jobs gets one, even if the failing queue has used up its share. */
+    private void finishOneJob() throws Exception {
+        if (scene.model
+                .find(BACKLOG)
+                .filter(log -> log.cursors.containsKey(IDLE_QUEUE))
+                .isEmpty()) {
+            createQueue(IDLE_QUEUE);
+        }
+        for (Delivery.Job job : take(IDLE_QUEUE, 1)) {
+            consumer.say("takes and finishes a job of " + IDLE_QUEUE);
+            var answers = List.of(new JobOperations.Answer(job.receipt().toString(), Settlement.Outcome.ACK, 0, ""));
+            neverFull(
+                    consumer,
+                    (node, call) -> node.service().jobs().settle(call, BACKLOG, IDLE_QUEUE, answers, List.of()));
+        }
     }
 
     private void createBacklog() throws Exception {
@@ -238,6 +257,10 @@ public final class SmallHeap implements Activity {
                 .toList();
         NewBatch batch = consumer.batch(BACKLOG, records, null, OptionalLong.empty());
         consumer.appendOnce(1, batch);
+        createQueue(QUEUE);
+    }
+
+    private void createQueue(String queue) throws Exception {
         var changes = new QueueOperations.Changes(
                 OptionalLong.of(30_000),
                 OptionalLong.of(1_000),
@@ -245,24 +268,24 @@ public final class SmallHeap implements Activity {
                 OptionalLong.of(0),
                 Optional.of(""));
         consumer.call(
-                (node, call) -> node.service().queues().configure(call, BACKLOG, QUEUE, changes, OffsetSpec.START));
+                (node, call) -> node.service().queues().configure(call, BACKLOG, queue, changes, OffsetSpec.START));
     }
 
-    /** Only this queue has enough unfinished jobs to come near its share of the heap. */
-    private List<Delivery.Job> take() throws Exception {
+    /** Only the failing queue has enough unfinished jobs to come near its share of the heap. */
+    private List<Delivery.Job> take(String queue, int count) throws Exception {
         long beganIndex = scene.model.index();
         long beganNanos = scene.scheduler.nanoTime();
         boolean ready = scene.model
                 .find(BACKLOG)
-                .filter(log -> scene.model.queues.of(log).contains(QUEUE)
+                .filter(log -> scene.model.queues.of(log).contains(queue)
                         && !scene.model
                                 .queues
-                                .ready(log, QUEUE, scene.scheduler.millis())
+                                .ready(log, queue, scene.scheduler.millis())
                                 .isEmpty()
-                        && !scene.model.limits.holdsBackJobs(log, QUEUE)
-                        && !holdsBackJobs(scene, scene.model.limits.unfinishedJobs(log, QUEUE)))
+                        && !scene.model.limits.holdsBackJobs(log, queue)
+                        && !holdsBackJobs(scene, scene.model.limits.unfinishedJobs(log, queue)))
                 .isPresent();
-        List<Delivery.Job> jobs = takeDespiteAFullHeap();
+        List<Delivery.Job> jobs = takeDespiteAFullHeap(queue, count);
         check(
                 !jobs.isEmpty()
                         || !ready
@@ -273,12 +296,12 @@ public final class SmallHeap implements Activity {
         return jobs;
     }
 
-    private List<Delivery.Job> takeDespiteAFullHeap() throws Exception {
-        var demand = new JobOperations.Demand(10, JobOperations.MAX_BYTES, Settlement.DEFAULT_DURATION, 0);
+    private List<Delivery.Job> takeDespiteAFullHeap(String queue, int count) throws Exception {
+        var demand = new JobOperations.Demand(count, JobOperations.MAX_BYTES, Settlement.DEFAULT_DURATION, 0);
         return neverFull(consumer, (node, call) -> {
             long index = node.member().appliedIndex();
-            boolean due = hasDueJob(node.member().logs().pages().state());
-            Optional<Delivery> delivery = node.service().jobs().take(call, BACKLOG, QUEUE, demand);
+            boolean due = hasDueJob(node.member().logs().pages().state(), queue);
+            Optional<Delivery> delivery = node.service().jobs().take(call, BACKLOG, queue, demand);
             check(
                     delivery.isPresent() || !due || node.member().appliedIndex() > index + 1,
                     "consumers go on with a full heap",
@@ -287,10 +310,10 @@ public final class SmallHeap implements Activity {
         });
     }
 
-    private boolean hasDueJob(LogStateMachine state) {
+    private boolean hasDueJob(LogStateMachine state, String queue) {
         long surelyMs = scene.scheduler.millis() - scene.model.clocks.slackSince(scene.model.index()) - 1000;
         return state.logs().describe(BACKLOG).stream()
-                .flatMap(log -> state.queues().unfinished(log.id(), QUEUE).stream())
+                .flatMap(log -> state.queues().unfinished(log.id(), queue).stream())
                 .anyMatch(range -> !range.isLocked() && range.dueMs() < surelyMs);
     }
 
