@@ -111,7 +111,7 @@ final class HistoryScan {
                 .toList();
     }
 
-    /** A trim marks all older records of its keys that are hidden, so it is enough to look at the next one. */
+    /** While a log keeps its history, a trim marks all hidden older records of its keys, so the next record decides. */
     private boolean continuesWithMark(List<Long> position) throws ServiceException {
         for (int number = 0; number < parts.size(); number++) {
             Part part = parts.get(number);
@@ -133,7 +133,7 @@ final class HistoryScan {
             if (replica.keys().isSuperseded(part.log.id(), offset) && test.test(offset)) {
                 return OptionalLong.of(offset);
             }
-            // Each page comes here, so it must not visit the whole history for the sake of another key's mark.
+            // Skip to the next mark, or each backward page would visit the whole history.
             offsets.searchOnlyBelow(replica.keys().supersededEnd(part.log.id(), offset));
         }
         return OptionalLong.empty();

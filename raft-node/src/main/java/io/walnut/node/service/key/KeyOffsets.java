@@ -93,7 +93,7 @@ final class KeyOffsets {
         return fetched.removeFirst();
     }
 
-    /** Ends further searches of the index below an offset. The offsets that have been fetched stay. */
+    /** Leaves this offset and all higher ones out of further searches. Those that have been fetched stay. */
     void searchOnlyBelow(long offset) {
         to = Math.min(to, offset);
     }
