@@ -147,29 +147,34 @@ class ReusedTermTest {
         for (String id : cluster.ids()) {
             cluster.stop(id);
         }
-        for (String id : REVERTED) {
+        for (String id : cluster.ids()) {
             copy(cluster.directory(id), directory.resolve(id));
         }
-        long term = elect(cluster);
-        firstUse.run();
-        cluster.stop("n3");
+        for (int attempt = 0; attempt < 5; attempt++) { // a split vote in either election skips a term
+            long term = elect(cluster);
+            firstUse.run();
+            cluster.stop("n3");
+            revert(cluster, REVERTED);
+            if (elect(cluster) == term) {
+                for (int i = 0; i < 10; i++) {
+                    cluster.submit("new " + i);
+                }
+                return term;
+            }
+            revert(cluster, cluster.ids());
+        }
+        throw new AssertionError("the two elections have ended in different terms five times");
+    }
 
-        long reused = 0;
-        for (int attempt = 0; attempt < 5 && reused != term; attempt++) { // a split vote skips a term
-            for (String id : REVERTED) {
-                cluster.stop(id);
-            }
-            for (String id : REVERTED) {
-                DurableFiles.deleteTree(cluster.directory(id));
-                copy(directory.resolve(id), cluster.directory(id));
-            }
-            reused = elect(cluster);
+    /** Stops n1 and n2, and gives these members their old directories. */
+    private void revert(LoopbackCluster cluster, List<String> ids) throws IOException {
+        for (String id : REVERTED) {
+            cluster.stop(id);
         }
-        assertThat(reused).isEqualTo(term);
-        for (int i = 0; i < 10; i++) {
-            cluster.submit("new " + i);
+        for (String id : ids) {
+            DurableFiles.deleteTree(cluster.directory(id));
+            copy(directory.resolve(id), cluster.directory(id));
         }
-        return term;
     }
 
     private PeerCall received(PeerCall call) {
