@@ -15,6 +15,7 @@ import io.walnut.node.service.call.ArgumentChecks;
 import io.walnut.node.service.call.BoundedWait;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.CallRunner;
+import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.Quotas;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceInternal;
@@ -220,7 +221,17 @@ public final class AppendOperations {
     private CompletableFuture<AppendReceipt> submit(
             CallContext call, NewBatch batch, Quotas.Use use, @Nullable TracedAppend traced, Runnable admitted)
             throws ServiceException {
-        AppendItem item = item(call, batch, use, CopiedDeletes.NONE);
+        AppendItem item;
+        try {
+            item = item(call, batch, use, CopiedDeletes.NONE);
+        } catch (ServiceException e) {
+            if (!e.isDueToSetting()) {
+                throw e;
+            }
+            // This may be the thread of a socket, which must not wait.
+            return CompletableFuture.supplyAsync(() -> confirmed(call, e), environment::startVirtual)
+                    .thenCompose(CompletableFuture::failedFuture);
+        }
         // With several versions, the error must say which one has failed.
         if (batch.hasConditionOnTopic() || batch.keys().versions().size() > 1) {
             var result = (Result.Appends) wait.forChange(
@@ -235,6 +246,20 @@ public final class AppendOperations {
         }
         traced.checked(batch.log(), batch.count(), batch.sizeBytes());
         return traced.asCurrent(() -> leader.append(item, deadlineNanos, admitted));
+    }
+
+    /**
+     * Returns a refusal that is due to a setting if this node is still the leader, and otherwise a failure that clients retry. The successor
+     * of a deposed leader may have changed the setting. Blocks.
+     */
+    private ServiceException confirmed(CallContext call, ServiceException refusal) {
+        try {
+            lookup.barrier(call, Consistency.LINEARIZABLE);
+            leader.requireLeader();
+            return refusal;
+        } catch (ServiceException e) {
+            return e;
+        }
     }
 
     /** Returns a name for a span. The message is not suitable, because it may quote the request. */
@@ -345,7 +370,11 @@ public final class AppendOperations {
                 : CopiedDeletes.NONE;
         long marksBytes = 0;
         for (NewBatch batch : batches) {
-            items.add(item(call, batch, uses.get(items.size()), copies));
+            try {
+                items.add(item(call, batch, uses.get(items.size()), copies));
+            } catch (ServiceException e) {
+                throw e.isDueToSetting() ? confirmed(call, e) : e;
+            }
             marksBytes +=
                     copies.concerns(batch) ? Math.max(0, items.getLast().bytes().remaining() - batch.sizeBytes()) : 0;
         }

@@ -221,9 +221,10 @@ public final class BatchCheck {
         }
         if (policy.maxRecordBytes() > 0 && size > policy.maxRecordBytes()) {
             throw tooLarge(
-                    ordinal,
-                    size + " bytes; the limit of this log is " + policy.maxRecordBytes()
-                            + " (--max-record-bytes): split it, or change the settings of the log" + counted);
+                            ordinal,
+                            size + " bytes; the limit of this log is " + policy.maxRecordBytes()
+                                    + " (--max-record-bytes): split it, or change the settings of the log" + counted)
+                    .dueToSetting();
         }
     }
 
@@ -234,8 +235,9 @@ public final class BatchCheck {
         }
         if (ms > 0 && !policy.compactByKey()) {
             throw ServiceException.invalid(
-                    named(ordinal)
-                            + " has a time to live, which needs a log that is compacted by key; turn that setting on, or give the log a maximum age instead");
+                            named(ordinal)
+                                    + " has a time to live, which needs a log that is compacted by key; turn that setting on, or give the log a maximum age instead")
+                    .dueToSetting();
         }
     }
 

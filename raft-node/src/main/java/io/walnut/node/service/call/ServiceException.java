@@ -60,6 +60,7 @@ public abstract sealed class ServiceException extends Exception {
     }
 
     private final Code code;
+    private boolean dueToSetting;
 
     private ServiceException(Code code, String message) {
         // Without a stack trace, because this is sent to the client and not logged.
@@ -69,6 +70,16 @@ public abstract sealed class ServiceException extends Exception {
 
     public Code code() {
         return code;
+    }
+
+    /** Marks this refusal as one that follows from a setting of the log, as this node knows it. Returns this. */
+    public ServiceException dueToSetting() {
+        dueToSetting = true;
+        return this;
+    }
+
+    public boolean isDueToSetting() {
+        return dueToSetting;
     }
 
     /** Returns whether the operation may have taken effect in spite of this failure. */
