@@ -35,4 +35,25 @@ class UnindexedLogTest {
                     .hasFieldOrPropertyWithValue("code", ServiceException.Code.UNAVAILABLE);
         }
     }
+
+    /** In a topic, the key is looked up before the batch is routed. */
+    @Test
+    void theSameHoldsForATopic() throws Exception {
+        var isAbsent = new NewBatch.Keys(null, UTF_8.encode("k"), KeyChecks.ABSENT, true);
+        NewBatch batch = NewBatch.of(
+                        "t", ByteBuffer.wrap(Batches.of("v").getRecords().toByteArray()), 1, "")
+                .withKeys(isAbsent);
+        try (var group = new InMemoryGroup();
+                NodeService service = group.service(group.config, new NodeMetrics())) {
+            service.topics().create(CALL, "t", 2, Map.of(), 0);
+            assertThatThrownBy(() -> service.router().append(CALL, batch))
+                    .hasFieldOrPropertyWithValue("code", ServiceException.Code.INVALID_ARGUMENT)
+                    .hasMessageContaining("its keys are not indexed");
+
+            group.member.failBarriers("no majority");
+
+            assertThatThrownBy(() -> service.router().append(CALL, batch))
+                    .hasFieldOrPropertyWithValue("code", ServiceException.Code.UNAVAILABLE);
+        }
+    }
 }

@@ -15,7 +15,6 @@ import io.walnut.node.service.call.ArgumentChecks;
 import io.walnut.node.service.call.BoundedWait;
 import io.walnut.node.service.call.CallContext;
 import io.walnut.node.service.call.CallRunner;
-import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.Quotas;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceInternal;
@@ -107,8 +106,7 @@ public final class AppendOperations {
         this.wait = wait;
         this.quotas = quotas;
         this.letterLogs = letterLogs;
-        this.keys =
-                new KeyLookups(replica, leader, lookup, wait, config.limits().batchBytes());
+        this.keys = new KeyLookups(replica, leader, wait, config.limits().batchBytes());
         this.limits = config.limits();
         this.largestBatchBytes = config.largestBatchBytes();
         this.timeoutNanos = config.append().timeout().toNanos();
@@ -197,7 +195,9 @@ public final class AppendOperations {
                     ? CompletableFuture.completedFuture(
                             repeatWhileStale(() -> wait.forChange(call, submit(call, batch, use, traced, once))))
                     : submit(call, batch, use, traced, once);
-        } catch (ServiceException | RuntimeException | Error e) {
+        } catch (ServiceException e) {
+            answer = refuse(call, e, quick == null);
+        } catch (RuntimeException | Error e) {
             answer = CompletableFuture.failedFuture(e);
         }
         return answer.handle((receipt, failure) -> {
@@ -221,17 +221,7 @@ public final class AppendOperations {
     private CompletableFuture<AppendReceipt> submit(
             CallContext call, NewBatch batch, Quotas.Use use, @Nullable TracedAppend traced, Runnable admitted)
             throws ServiceException {
-        AppendItem item;
-        try {
-            item = item(call, batch, use, CopiedDeletes.NONE);
-        } catch (ServiceException e) {
-            if (!e.isDueToSetting()) {
-                throw e;
-            }
-            // This may be the thread of a socket, which must not wait.
-            return CompletableFuture.supplyAsync(() -> confirmed(call, e), environment::startVirtual)
-                    .thenCompose(CompletableFuture::failedFuture);
-        }
+        AppendItem item = item(call, batch, use, CopiedDeletes.NONE);
         // With several versions, the error must say which one has failed.
         if (batch.hasConditionOnTopic() || batch.keys().versions().size() > 1) {
             var result = (Result.Appends) wait.forChange(
@@ -248,18 +238,13 @@ public final class AppendOperations {
         return traced.asCurrent(() -> leader.append(item, deadlineNanos, admitted));
     }
 
-    /**
-     * Returns a refusal that is due to a setting if this node is still the leader, and otherwise a failure that clients retry. The successor
-     * of a deposed leader may have changed the setting. Blocks.
-     */
-    private ServiceException confirmed(CallContext call, ServiceException refusal) {
-        try {
-            lookup.barrier(call, Consistency.LINEARIZABLE);
-            leader.requireLeader();
-            return refusal;
-        } catch (ServiceException e) {
-            return e;
+    /** @param mayBlock false in the thread of a socket */
+    private CompletableFuture<AppendReceipt> refuse(CallContext call, ServiceException refusal, boolean mayBlock) {
+        if (mayBlock || !refusal.isDueToState()) {
+            return CompletableFuture.failedFuture(lookup.confirmed(call, refusal));
         }
+        return CompletableFuture.supplyAsync(() -> lookup.confirmed(call, refusal), environment::startVirtual)
+                .thenCompose(CompletableFuture::failedFuture);
     }
 
     /** Returns a name for a span. The message is not suitable, because it may quote the request. */
@@ -373,7 +358,7 @@ public final class AppendOperations {
             try {
                 items.add(item(call, batch, uses.get(items.size()), copies));
             } catch (ServiceException e) {
-                throw e.isDueToSetting() ? confirmed(call, e) : e;
+                throw lookup.confirmed(call, e);
             }
             marksBytes +=
                     copies.concerns(batch) ? Math.max(0, items.getLast().bytes().remaining() - batch.sizeBytes()) : 0;

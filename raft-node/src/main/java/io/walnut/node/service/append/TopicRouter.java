@@ -217,8 +217,8 @@ public final class TopicRouter {
                         scope == null ? null : new NewBatch.TopicPart(0, routed));
             }
         }
-        var placement =
-                new Placement(topic.partitions(), partitionOfCondition(topic, batch, scope != null, deadlineNanos));
+        var placement = new Placement(
+                topic.partitions(), partitionOfCondition(call, topic, batch, scope != null, deadlineNanos));
         if (hasId) {
             Optional<TopicRoute> earlier =
                     repeatByPartitions(call, topic, batch, items, placement.partition, deletes, deadlineNanos);
@@ -240,13 +240,19 @@ public final class TopicRouter {
      * Returns the partition for the key of the batch's condition, or -1 for its home partition. A conditional change keeps the key in its
      * current partition, so that successive changes have distinct offsets.
      */
-    private int partitionOfCondition(KnownTopic topic, NewBatch batch, boolean scoped, long deadlineNanos)
+    private int partitionOfCondition(
+            CallContext call, KnownTopic topic, NewBatch batch, boolean scoped, long deadlineNanos)
             throws ServiceException {
         ByteBuffer key = batch.keys().conditionKey();
         if (key == null || topic.partitions() == 1) {
             return -1;
         }
-        List<TopicKeys.Write> writes = keys.writes(topic, key, deadlineNanos);
+        List<TopicKeys.Write> writes;
+        try {
+            writes = keys.writes(topic, key, deadlineNanos);
+        } catch (ServiceException e) {
+            throw lookup.confirmed(call, e);
+        }
         if (writes.isEmpty()) {
             return -1;
         }

@@ -224,7 +224,7 @@ public final class BatchCheck {
                             ordinal,
                             size + " bytes; the limit of this log is " + policy.maxRecordBytes()
                                     + " (--max-record-bytes): split it, or change the settings of the log" + counted)
-                    .dueToSetting();
+                    .dueToState();
         }
     }
 
@@ -237,7 +237,7 @@ public final class BatchCheck {
             throw ServiceException.invalid(
                             named(ordinal)
                                     + " has a time to live, which needs a log that is compacted by key; turn that setting on, or give the log a maximum age instead")
-                    .dueToSetting();
+                    .dueToState();
         }
     }
 

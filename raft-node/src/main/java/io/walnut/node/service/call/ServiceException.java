@@ -60,7 +60,7 @@ public abstract sealed class ServiceException extends Exception {
     }
 
     private final Code code;
-    private boolean dueToSetting;
+    private boolean dueToState;
 
     private ServiceException(Code code, String message) {
         // Without a stack trace, because this is sent to the client and not logged.
@@ -72,14 +72,14 @@ public abstract sealed class ServiceException extends Exception {
         return code;
     }
 
-    /** Marks this refusal as one that follows from a setting of the log, as this node knows it. Returns this. */
-    public ServiceException dueToSetting() {
-        dueToSetting = true;
+    /** Marks this refusal as one that follows from this node's state, such as a log's settings, which may be outdated. Returns this. */
+    public ServiceException dueToState() {
+        dueToState = true;
         return this;
     }
 
-    public boolean isDueToSetting() {
-        return dueToSetting;
+    public boolean isDueToState() {
+        return dueToState;
     }
 
     /** Returns whether the operation may have taken effect in spite of this failure. */

@@ -175,10 +175,12 @@ public final class DeleteOperations {
         if (mayHaveDelete(partition, at, wait.lookupDeadlineNanos(call))) {
             String group =
                     call.may(ServiceOperation.DESCRIBE, slowest.getValue().name()) ? slowest.getKey() : "GROUP";
-            throw ServiceException.refused("group '" + group + "' is at offset " + at + " of '" + partition.name()
-                    + "', and could miss deletes of keys that it has read in other partitions; let it reach offset "
-                    + partition.endOffset() + ". To give up the deletes, run 'walnut group seek " + group
-                    + " end --log " + partition.name() + "', and rebuild the group's table");
+            ServiceException unread =
+                    ServiceException.refused("group '" + group + "' is at offset " + at + " of '" + partition.name()
+                            + "', and could miss deletes of keys that it has read in other partitions; let it reach offset "
+                            + partition.endOffset() + ". To give up the deletes, run 'walnut group seek " + group
+                            + " end --log " + partition.name() + "', and rebuild the group's table");
+            throw lookup.confirmed(call, unread.dueToState());
         }
     }
 

@@ -7,7 +7,6 @@ import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.ArgumentChecks;
 import io.walnut.node.service.call.BoundedWait;
 import io.walnut.node.service.call.CallContext;
-import io.walnut.node.service.call.Consistency;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.call.ServiceOperation;
 import io.walnut.node.service.log.LogCatalog;
@@ -60,7 +59,6 @@ public final class KeyLookups {
     private final Environment environment;
     private final LogReplica replica;
     private final LogLeader leader;
-    private final LogLookup lookup;
     private final BoundedWait wait;
     public final TopicKeys topics;
     public final KeyVersions versions;
@@ -68,13 +66,12 @@ public final class KeyLookups {
     /** Until when the batches of a log get fingerprints, by its id. Logs that share a slot get them needlessly. */
     private final AtomicLongArray fingerprintUntilNanos;
 
-    public KeyLookups(LogReplica replica, LogLeader leader, LogLookup lookup, BoundedWait wait, int batchBytes) {
+    public KeyLookups(LogReplica replica, LogLeader leader, BoundedWait wait, int batchBytes) {
         this.environment = replica.environment();
         this.fingerprintUntilNanos = new AtomicLongArray(
                 LongStream.generate(environment::nanoTime).limit(SLOTS).toArray());
         this.replica = replica;
         this.leader = leader;
-        this.lookup = lookup;
         this.wait = wait;
         this.topics = new TopicKeys(replica);
         this.versions = new KeyVersions(replica, topics);
@@ -241,7 +238,7 @@ public final class KeyLookups {
 
     /** A version of another log is compared, too, because only the state can tell a repeated append from a failed one. */
     private KeyChecks.Versions compare(CallContext call, LogInfo log, List<KeyVersion> seen) throws ServiceException {
-        lookup.requireKeyIndex(call, log, Consistency.COMMITTED);
+        LogLookup.requireKeyIndex(replica, log);
         leader.requireStateVersion(StateVersion.KEY_VERSIONS);
         // Before the topic is looked up, so that the state sees the writes to a partition that is added later.
         long writeCount = replica.keys().writeCount();
@@ -326,7 +323,7 @@ public final class KeyLookups {
 
     private Found find(CallContext call, LogInfo log, @Nullable KnownTopic topic, ByteBuffer key, NewBatch batch)
             throws ServiceException {
-        lookup.requireKeyIndex(call, log, Consistency.COMMITTED);
+        LogLookup.requireKeyIndex(replica, log);
         NewBatch.Keys keys = batch.keys();
         long expected = keys.keyOffset();
         if (expected != KeyChecks.ABSENT) {

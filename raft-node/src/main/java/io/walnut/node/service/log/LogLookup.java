@@ -101,6 +101,22 @@ public final class LogLookup {
         return log.orElseThrow(() -> notFound(call, name));
     }
 
+    /**
+     * Returns the failure with which the leader answers a change. If a refusal is {@linkplain ServiceException#dueToState due to the state},
+     * and this node cannot confirm that it still leads, that is a failure which clients retry: its successor may have changed the state.
+     */
+    public ServiceException confirmed(CallContext call, ServiceException failure) {
+        try {
+            if (failure.isDueToState()) {
+                confirm(call);
+                leader.requireLeader();
+            }
+            return failure;
+        } catch (ServiceException unconfirmed) {
+            return unconfirmed;
+        }
+    }
+
     /** Returns the log with that name and id, where {@link Command#ANY_LOG} matches every id. */
     public LogInfo find(CallContext call, String name, long logId, Consistency consistency) throws ServiceException {
         ArgumentChecks.checkLogName(name);
@@ -219,8 +235,9 @@ public final class LogLookup {
             throw replica.find(log.id()).isEmpty()
                     ? ServiceException.deleted(log.name())
                     : ServiceException.invalid(
-                            "log '" + log.name()
-                                    + "' is not compacted by key, and its keys are not indexed; turn on the setting index-keys, which keeps all records, or read the log with a filter for the key");
+                                    "log '" + log.name()
+                                            + "' is not compacted by key, and its keys are not indexed; turn on the setting index-keys, which keeps all records, or read the log with a filter for the key")
+                            .dueToState();
         }
     }
 
