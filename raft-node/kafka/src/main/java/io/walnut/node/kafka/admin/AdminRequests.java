@@ -138,7 +138,7 @@ final class AdminRequests {
         }
     }
 
-    /** Clients react to NOT_CONTROLLER by looking for the leader and trying again. */
+    /** Java's client reacts to NOT_CONTROLLER by looking for the leader and trying again. librdkafka reports it. */
     static ApiError error(ServiceException failure) {
         Errors code = KafkaErrors.of(failure);
         return new ApiError(code == Errors.NOT_LEADER_OR_FOLLOWER ? Errors.NOT_CONTROLLER : code, failure.getMessage());

@@ -38,7 +38,6 @@ import org.apache.kafka.common.requests.DescribeLogDirsRequest;
 import org.apache.kafka.common.requests.DescribeLogDirsResponse;
 import org.apache.kafka.common.requests.ListPartitionReassignmentsRequest;
 import org.apache.kafka.common.requests.ListPartitionReassignmentsResponse;
-import org.apache.kafka.common.requests.MetadataResponse;
 
 /** Answers DescribeCluster, DescribeLogDirs and ListPartitionReassignments from this node's view. Thread-safe. */
 final class ClusterInfoApi {
@@ -81,9 +80,8 @@ final class ClusterInfoApi {
                     "Walnut has no separate controllers; connect with bootstrap.servers");
         }
         Brokers.View view = brokers.view(request.external());
-        var response = new DescribeClusterResponseData()
-                .setClusterId(view.clusterId())
-                .setControllerId(view.leader().map(Node::id).orElse(MetadataResponse.NO_CONTROLLER_ID));
+        var response =
+                new DescribeClusterResponseData().setClusterId(view.clusterId()).setControllerId(view.controllerId());
         for (Node node : view.nodes()) {
             response.brokers()
                     .add(new DescribeClusterBroker()

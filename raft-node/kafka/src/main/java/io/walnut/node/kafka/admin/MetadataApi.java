@@ -93,7 +93,7 @@ final class MetadataApi {
         List<Found> found = withinLimits(request.body().isAllTopics() ? all(request) : named(request));
 
         Brokers.View view = brokers.view(request.external());
-        var response = new MetadataResponseData().setClusterId(view.clusterId()).setControllerId(controllerId(view));
+        var response = new MetadataResponseData().setClusterId(view.clusterId()).setControllerId(view.controllerId());
         for (Node node : view.nodes()) {
             response.brokers()
                     .add(new MetadataResponseBroker()
@@ -119,19 +119,6 @@ final class MetadataApi {
             response.topics().add(entry);
         }
         return new MetadataResponse(response, request.body().version());
-    }
-
-    /**
-     * As in Kafka, a broker is named even during an election, because any node forwards changes. If none is named, librdkafka does not ask
-     * again, and its admin calls wait until they time out.
-     */
-    private static int controllerId(Brokers.View view) {
-        return view.leader()
-                .or(() -> view.nodes().stream()
-                        .filter(node -> node.id() == view.selfId())
-                        .findAny())
-                .map(Node::id)
-                .orElse(MetadataResponse.NO_CONTROLLER_ID);
     }
 
     /** Fails rather than leave a topic out, because clients take a missing topic for a deleted one. */

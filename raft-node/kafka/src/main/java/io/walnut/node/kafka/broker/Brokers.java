@@ -11,6 +11,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import org.apache.kafka.common.Node;
+import org.apache.kafka.common.requests.MetadataResponse;
 
 /** Describes the cluster in Kafka's terms: each member is a broker, and the Raft leader leads every partition. Thread-safe. */
 public final class Brokers implements AutoCloseable {
@@ -43,6 +44,17 @@ public final class Brokers implements AutoCloseable {
             nodes = nodes.stream().sorted(Comparator.comparingInt(Node::id)).toList();
             replicas = replicas.stream().sorted().toList();
             inSync = inSync.stream().sorted().toList();
+        }
+
+        /**
+         * As in Kafka, a broker is named even during an election, because any node forwards changes. If none is named, librdkafka does not ask
+         * again, and its admin calls wait until they time out.
+         */
+        public int controllerId() {
+            return leader.or(() ->
+                            nodes.stream().filter(node -> node.id() == selfId).findAny())
+                    .map(Node::id)
+                    .orElse(MetadataResponse.NO_CONTROLLER_ID);
         }
 
         /**

@@ -18,7 +18,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.apache.kafka.common.Node;
+import org.apache.kafka.common.message.DescribeClusterRequestData;
 import org.apache.kafka.common.message.MetadataResponseData.MetadataResponsePartition;
+import org.apache.kafka.common.requests.DescribeClusterRequest;
+import org.apache.kafka.common.requests.DescribeClusterResponse;
 import org.apache.kafka.common.requests.MetadataRequest;
 import org.apache.kafka.common.requests.MetadataResponse;
 import org.junit.jupiter.api.Tag;
@@ -130,6 +133,14 @@ class BrokersTest {
 
             assertThat(metadata(port).brokers()).hasSize(3);
             assertThat(metadata(port).controller()).extracting(Node::port).isEqualTo(port);
+            try (RawConnection connection = new RawConnection(port)) {
+                var request = new DescribeClusterRequest.Builder(new DescribeClusterRequestData()).build();
+                assertThat(connection
+                                .call(request, DescribeClusterResponse.class)
+                                .data()
+                                .controllerId())
+                        .isEqualTo(metadata(port).controller().id());
+            }
         }
     }
 
