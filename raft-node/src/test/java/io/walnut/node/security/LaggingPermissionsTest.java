@@ -3,15 +3,20 @@ package io.walnut.node.security;
 import static io.walnut.testing.Await.await;
 import static java.util.concurrent.TimeUnit.MINUTES;
 import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.walnut.client.ClusterMembers;
+import io.walnut.client.LogSettings;
 import io.walnut.client.Walnut;
 import io.walnut.node.raft.transport.wire.PeerCall;
+import io.walnut.node.service.Batches;
 import io.walnut.protocol.v1.AccessServiceGrpc;
 import io.walnut.protocol.v1.AclEntry;
+import io.walnut.protocol.v1.AppendRequest;
 import io.walnut.protocol.v1.ChangeAclsRequest;
 import io.walnut.protocol.v1.DescribeLogRequest;
+import io.walnut.protocol.v1.ErrorCode;
 import io.walnut.protocol.v1.LogServiceGrpc;
 import io.walnut.protocol.v1.ReadConsistency;
 import java.nio.file.Path;
@@ -85,6 +90,39 @@ class LaggingPermissionsTest {
 
             assertThatThrownBy(answer::get).hasMessageContaining("permissions have changed");
             assertThatThrownBy(reader.describeLog(describe)::get).hasMessageContaining("an ACL denies");
+        }
+    }
+
+    @Test
+    void aStreamLearnsWhyARecordIsRefusedAlthoughItsAclsHaveChanged(@TempDir Path directory) throws Exception {
+        try (var cluster = new SecureCluster(
+                        directory, 1, "rights: [{who: 'client:writer', logs: '*', verbs: [append]}]");
+                Walnut admin = cluster.client(cluster.issue("admin:root")).build()) {
+            cluster.start(1, Map.of());
+            admin.createLog("strict", LogSettings.KEEP_ALL.withMaxRecordBytes(4));
+            var stream = LogServiceGrpc.newBlockingV2Stub(cluster.channel(cluster.issue("client:writer")))
+                    .withDeadlineAfter(1, MINUTES)
+                    .appendStream();
+            var request = AppendRequest.newBuilder().setLog("strict");
+            stream.write(request.setBatch(Batches.of("fits")).build());
+            assertThat(stream.read().hasOk()).isTrue();
+
+            var allow = AclEntry.newBuilder()
+                    .setPrincipal("User:writer")
+                    .setHost("*")
+                    .setPermission("ALLOW")
+                    .setOperation("READ")
+                    .setResourceType("TOPIC")
+                    .setPatternType("LITERAL")
+                    .setName("other");
+            var _ = admin.admin()
+                    .call(
+                            AccessServiceGrpc.getChangeAclsMethod(),
+                            ChangeAclsRequest.newBuilder().addAdd(allow).build());
+            stream.write(request.setBatch(Batches.of("too large")).build());
+
+            assertThat(stream.read().getError().getCode()).isEqualTo(ErrorCode.ERROR_CODE_RECORD_TOO_LARGE);
+            stream.halfClose();
         }
     }
 }

@@ -44,12 +44,17 @@ public final class BoundedWait {
     /** Waits for a read barrier, which changes nothing. */
     public void forBarrier(CallContext call, CompletableFuture<?> barrier) throws ServiceException {
         call.notePermissions();
-        Object _ = await(call, barrier, timeoutNanos, Code.UNAVAILABLE, "no majority answered in time");
+        forBarrierBeforeRefusal(call, barrier);
         // A node that was behind, as after a restart, must not serve the newest records by outdated permissions.
         if (call.permissionsHaveChanged()) {
             throw ServiceException.unavailable(
                     "the caller's permissions have changed while this node caught up; call again");
         }
+    }
+
+    /** Like {@link #forBarrier}, for a call that gets nothing from the newer state, so that its permissions no longer matter. */
+    public void forBarrierBeforeRefusal(CallContext call, CompletableFuture<?> barrier) throws ServiceException {
+        Object _ = await(call, barrier, timeoutNanos, Code.UNAVAILABLE, "no majority answered in time");
     }
 
     /** Returns when to stop waiting for the index of keys. Leaves half of the caller's time for what follows. */

@@ -108,7 +108,7 @@ public final class LogLookup {
     public ServiceException confirmed(CallContext call, ServiceException failure) {
         try {
             if (failure.isDueToState()) {
-                confirm(call);
+                wait.forBarrierBeforeRefusal(call, replica.readBarrier());
                 leader.requireLeader();
             }
             return failure;
