@@ -5,9 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.common.collect.Lists;
+import io.walnut.client.AppendCondition;
+import io.walnut.client.LogAppend;
 import io.walnut.client.LogSettings;
 import io.walnut.client.Record;
 import io.walnut.client.Walnut;
+import io.walnut.client.WalnutException;
 import io.walnut.node.keys.HiddenValues;
 import io.walnut.node.keys.KeyIndex;
 import io.walnut.node.keys.TopicTrims;
@@ -71,6 +74,25 @@ class SupersededHistoryTest {
 
         walnut.trim("t/0", 2);
         assertThat(history()).containsExactly("d");
+    }
+
+    /** The batches from {@code split} go to their partitions, as those of release 0.4.0 do, and there the key is still at that offset. */
+    @Test
+    void aConditionOnAValueThatATrimHasSupersededIsNotRouted() {
+        walnut.append("t/1", put("a"));
+        var topic = walnut.partitioned("t");
+        var unchanged = AppendCondition.keyAt(KEY, 0);
+        assertThat(topic.split(unchanged, List.of(put("c"))))
+                .extracting(LogAppend::log)
+                .containsExactly("t/1");
+
+        walnut.append("t/0", otherKey(), put("b"));
+        walnut.trim("t/0", 2);
+
+        assertThat(topic.get(KEY)).isEmpty();
+        assertThatThrownBy(() -> topic.split(unchanged, List.of(put("c"))))
+                .isInstanceOf(WalnutException.KeyMismatch.class)
+                .hasMessageContaining("the key is absent");
     }
 
     @Test

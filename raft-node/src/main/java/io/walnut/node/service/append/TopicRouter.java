@@ -23,6 +23,7 @@ import io.walnut.wal.logs.Result;
 import io.walnut.wal.logs.Result.Reason;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.FirstAppend;
+import io.walnut.wal.logs.command.KeyChecks;
 import io.walnut.wal.logs.command.LogSeries;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -257,6 +258,19 @@ public final class TopicRouter {
             return -1;
         }
         TopicKeys.Write newest = writes.getFirst();
+        if (!scoped
+                && newest.offset() == batch.keys().keyOffset()
+                && replica.keys().isSuperseded(newest.log().id(), newest.offset())) {
+            // The client would send its condition to that partition alone, where it still holds.
+            ServiceException absent = ServiceException.rejected(new Result.Rejection(
+                    Reason.KEY_MISMATCH,
+                    "in topic '" + topic.name() + "', the key is absent; the append expected it to be at offset "
+                            + newest.offset(),
+                    newest.log().startOffset(),
+                    newest.log().endOffset(),
+                    KeyChecks.ABSENT));
+            throw lookup.confirmed(call, absent.dueToState());
+        }
         if (!scoped
                 && batch.keys().keyLog() == null
                 && newest.live()
