@@ -84,6 +84,9 @@ public final class Model {
     private final NavigableMap<Long, Integer> versions = new TreeMap<>(Map.of(Long.MIN_VALUE, 1));
     private long replayedEntries;
 
+    /** The records whose loss the operator had accepted before the replay, as the id of the log and the offset. No entry says so. */
+    private final Set<List<Long>> lostBeforeReplay = new HashSet<>();
+
     public Model(Situations situations, Consumer<String> trace) {
         this.situations = situations;
         this.trace = trace;
@@ -94,7 +97,18 @@ public final class Model {
         var other = new Model(situations, trace);
         other.clocks.inherit(clocks, entries, nowMs);
         other.replayedEntries = entries;
+        other.lostBeforeReplay.addAll(lostBeforeReplay);
+        logs.values().stream()
+                .flatMap(log -> log.records.values().stream())
+                .filter(record -> record.lost)
+                .forEach(record -> other.lostBeforeReplay.add(List.of(record.log.id, record.offset)));
         return other;
+    }
+
+    /** Returns whether the loss of a record had been accepted in the cluster that wrote the current entry. */
+    boolean isLost(ModelRecord record) {
+        return record.lost
+                || (index < replayedEntries && lostBeforeReplay.contains(List.of(record.log.id, record.offset)));
     }
 
     public ArchiveIndex archive() {

@@ -503,7 +503,7 @@ public final class ModelQueues {
                     letters.add(record.payload.value());
                     // storage.md: lost jobs become "dead letters without a record". consumers.md: if a letter is too
                     // large, "only the added headers are stored". Bug: dead-letter-without-its-record.
-                    mayLackValue.add(record.lost || mayExceedLetterLimit(key, record));
+                    mayLackValue.add(model.isLost(record) || mayExceedLetterLimit(key, record));
                 }
             }
         }
