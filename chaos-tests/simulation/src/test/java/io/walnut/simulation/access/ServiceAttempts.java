@@ -95,7 +95,10 @@ record ServiceAttempts(Scene scene) {
                 .withConditions(OptionalLong.empty(), epoch);
     }
 
-    /** An append in a newer epoch may fence other partitions, but only those to which its client may append. */
+    /**
+     * An append in a newer epoch may fence other partitions, but only those to which its client may append. partitions.md: "A new partition
+     * has the settings, the writer epoch" of its topic, so one that is created during the call gets that epoch in either order.
+     */
     private Attempt fencing(RandomGenerator random) {
         NewBatch first = batch(TOPIC, Scene.anyKey(random));
         NewBatch batch = first.withConditions(OptionalLong.empty(), first.writerEpoch() + 1);
@@ -106,6 +109,7 @@ record ServiceAttempts(Scene scene) {
                         .map(each -> rights.on(Effect.APPEND, each))
                         .reduce(rights.onSome(Effect.APPEND, TOPIC), Verdict::and),
                 (service, call) -> {
+                    long began = scene.model.index();
                     long index = service.router()
                             .append(call, batch)
                             .getFirst()
@@ -114,7 +118,7 @@ record ServiceAttempts(Scene scene) {
                     if (!(scene.group.command(index) instanceof Command.Append all
                             && all.items().size() > 1)) {
                         scene.model.logs().stream()
-                                .filter(each -> each.fencedIndex == index)
+                                .filter(each -> each.fencedIndex == index && each.createdIndex <= began)
                                 .forEach(each -> fenced.add(each.name));
                     }
                 });
