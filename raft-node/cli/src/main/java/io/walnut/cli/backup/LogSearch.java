@@ -253,7 +253,11 @@ final class LogSearch implements AutoCloseable {
             // The caller compares the states on both sides of the gap.
         }
         deletions.reversed().forEach(each -> seen.putIfAbsent(each.id, "deleted at index " + (each.lastIndex + 1)));
-        return view(state);
+        View reached = view(state);
+        if (reached.index == ids.get(position).index()) {
+            close(); // the backup's own state at this index can keep a deleted log that the replay has dropped
+        }
+        return reached;
     }
 
     /**
