@@ -256,6 +256,27 @@ class TieredBackupTest {
         }
     }
 
+    /** Without the first pack, the replay archives nothing, and so does not keep the log after its deletion, as the last backup does. */
+    @Test
+    void aDeletedLogReturnsAlthoughItsReplayLacksAPack() throws Exception {
+        start("1h");
+        backUp();
+        walnut.createLog("local");
+        walnut.append("local", randomRecord(900_000)); // keeps the segment with the following entries
+        archive(walnut, 3, 500_000); // too much to be merged into the next pack
+        Path first = filesIn(filesIn(tier.resolve("packs")).getFirst()).getFirst();
+        archive(walnut, 1, 1000);
+        walnut.trim("orders", 3);
+        Files.delete(first);
+        List<String> records = content(walnut, "orders");
+        walnut.delete("orders");
+        backUp();
+
+        restoreLog(0, "orders", "--as=again");
+
+        assertThat(content(walnut, "again")).hasSize(1).isEqualTo(records);
+    }
+
     @Test
     void aReplayRefusesWhatTheClusterHasRefusedBecauseOfAPackThatIsGone() throws Exception {
         start("100ms");
