@@ -787,7 +787,10 @@ public final class GrowingMap implements Activity {
      */
     private boolean mayLackEpoch(ModelLog log, Fence known) {
         boolean returned = log.namedIndex > log.createdIndex;
-        boolean grown = !returned && scene.group.command(log.createdIndex) instanceof Command.GrowSeries;
+        // A log from an earlier growth that the fence has missed was behind a gap.
+        boolean grown = !returned
+                && log.createdIndex > known.index
+                && scene.group.command(log.createdIndex) instanceof Command.GrowSeries;
         return Math.min(log.namedIndex, known.index) < model.storedTopicsIndex
                 || (model.topics.epoch(log) < known.epoch
                         && ((returned && model.version() < StateVersion.JOINING_EPOCHS)
