@@ -36,7 +36,9 @@ record ProducerErrors(Scene scene, long sinceIndex, long sinceNanos) {
     /** For a batch that begins at a sequence. */
     void judge(Errors error, ProducerEpoch producer, String log, int sequence) {
         if (error != Errors.POLICY_VIOLATION
-                || !scene.model.returns.mayRefuseAppend(log, producer.producerId(), producer.epoch(), sequence)) {
+                || namesNow(log)
+                        .noneMatch(name -> scene.model.returns.mayRefuseAppend(
+                                name, producer.producerId(), producer.epoch(), sequence))) {
             judge(error, producer.producerId(), log);
         }
     }
@@ -61,6 +63,12 @@ record ProducerErrors(Scene scene, long sinceIndex, long sinceNanos) {
             default -> BrokerConnections.isRetriable(error);
         };
         check(explained, "each refusal has a reason", () -> "a Kafka producer gets " + error);
+    }
+
+    /** The log that a request has reached may have got another name before the answer arrives. */
+    private Stream<String> namesNow(String log) {
+        return Stream.concat(
+                Stream.of(log), scene.model.partitionSince(log, sinceIndex).map(found -> found.name));
     }
 
     private boolean refused(Reason... reasons) {
