@@ -139,7 +139,7 @@ public final class ModelLog {
 
     /** Skips an offset, so that a writer that has seen the end offset during a transaction cannot append at it. */
     void leaveHiddenEnd() {
-        if (endWasHidden && !sealed && stableOffset() == end) {
+        if (endWasHidden && exists() && !sealed && stableOffset() == end) {
             moveEnd(end + 1);
         }
     }
