@@ -8,6 +8,7 @@ import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.cluster.LeadershipView;
 import io.walnut.node.service.producer.ProducerOperations;
+import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.ProducerPosition;
 import java.time.Duration;
 import java.util.Map;
@@ -75,9 +76,13 @@ final class UnknownProducers {
         return sequence == first.sequence && (first.isRetriedOn(connection) || leadership.isOnlyMember());
     }
 
-    /** Another leader may have appended the batches that this node has seen in an earlier term. */
+    /**
+     * Another leader may have appended the batches that this node has seen in an earlier term. To a producer, a single log and partition 0
+     * of that name are the same partition, and one can replace the other between two batches.
+     */
     private ProducerInLog key(String log, long producerId, int epoch) {
-        return new ProducerInLog(log, producerId, epoch, leadership.isOnlyMember() ? 0 : leadership.term());
+        String name = LogName.partitionNumber(log) == 0 ? LogName.parent(log) : log;
+        return new ProducerInLog(name, producerId, epoch, leadership.isOnlyMember() ? 0 : leadership.term());
     }
 
     /** Records a batch and its refusal, if any. Returns the producer's oldest batch, with the refusal that it had before this call. */

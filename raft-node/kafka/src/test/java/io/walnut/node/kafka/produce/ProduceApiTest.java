@@ -227,6 +227,19 @@ class ProduceApiTest {
         assertThat(errorOf(stamped(0, 6))).isEqualTo(Errors.NONE);
     }
 
+    @ParameterizedTest
+    @CsvSource({"''", "/0"})
+    void noBatchOvertakesOneThatFoundNoTopic(String suffix) throws Exception {
+        cluster.walnut().delete(topic);
+        assertThat(errorOf(stamped(0, 5))).isEqualTo(Errors.UNKNOWN_TOPIC_OR_PARTITION);
+        cluster.walnut().createLog(topic + suffix);
+
+        assertThat(errorOf(stamped(0, 6))).isEqualTo(Errors.NOT_ENOUGH_REPLICAS);
+        assertThat(errorOf(stamped(0, 5))).isEqualTo(Errors.NONE);
+        assertThat(errorOf(stamped(0, 6))).isEqualTo(Errors.NONE);
+        assertThat(valuesOf(fetch(node, fetch(topic, 0, 1000)))).containsExactly("0-5", "0-6");
+    }
+
     @Test
     void aProducerWhoseFirstBatchFailedIsNotUnknown() throws Exception {
         MemoryRecords damaged = stamped(0, 0);
