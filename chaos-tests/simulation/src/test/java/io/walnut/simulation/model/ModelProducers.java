@@ -162,7 +162,7 @@ public final class ModelProducers {
         byId.forEach((id, producer) -> {
             if (!producer.named && !model.transactions.hasJoined(id, log)) {
                 boolean again = model.returns.wasRenamed(log)
-                        || (producer.next > 0 && model.returns.precedesSwitch(producer.usedMs));
+                        || (producer.next > 0 && model.returns.precedesSwitch(producer.usedIndex));
                 producer.begin(producer.epoch + (again && !model.transactions.knows(id) ? 1 : 0));
                 producer.recordsByEpoch.clear();
                 producer.renamedEpoch = producer.epoch;

@@ -25,6 +25,10 @@ public final class ModelReturns {
     private long version5Index = -1;
 
     private long switchMs = -1;
+
+    /** The first entry that is newer than the switch to version 6. A rewind can give it an earlier time. */
+    private long newerIndex = -1;
+
     private long loadedIndex = -1;
 
     private record Batch(ModelLog log, Command.AppendItem item, long index, long tickIndex) {}
@@ -37,11 +41,16 @@ public final class ModelReturns {
     void applied(int versionBefore) {
         if (model.replica.timeMs() > timeMs) {
             tickIndex = model.index();
+            // The time returns to that of the switch when a rewind is undone.
+            if (model.replica.timeMs() != switchMs) {
+                newerIndex = Math.min(newerIndex, tickIndex);
+            }
         }
         timeMs = model.replica.timeMs();
         if (versionBefore == StateVersion.SOFT_DELETES || model.version() == StateVersion.SOFT_DELETES) {
             version5Index = model.index();
             switchMs = timeMs;
+            newerIndex = ModelRecord.NEVER;
         }
     }
 
@@ -59,8 +68,8 @@ public final class ModelReturns {
         return !log.renames().isEmpty() && log.renames().last() <= version5Index;
     }
 
-    boolean precedesSwitch(long appendedMs) {
-        return appendedMs <= switchMs;
+    boolean precedesSwitch(long index) {
+        return index < newerIndex;
     }
 
     /** Called when a member loads a snapshot. */
