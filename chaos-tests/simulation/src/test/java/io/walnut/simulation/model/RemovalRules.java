@@ -118,20 +118,20 @@ record RemovalRules(Model model) {
                 check(
                         record.appendedMs > timeMs - weekMs
                                 || (record.payload.value() != null && !record.payload.expires())
-                                || hidesAValue(record),
+                                || hasHiddenAValueSince(record, timeMs - log.settingOrDay(Setting.KEEP_DELETES_MS)),
                         "deletes and expired records go in the end",
                         record::toString);
             }
         }
     }
 
-    /** partitions.md: a compaction "keeps a delete [...] while another partition has an older value", or a copy of the delete. Bug: deletes-stay-for-ever. */
-    private boolean hidesAValue(ModelRecord record) {
+    /** partitions.md: a compaction "keeps a delete [...] while another partition has an older value", or a copy of the delete. It looks again after the time for which deletes are kept. Bug: deletes-stay-for-ever. */
+    private boolean hasHiddenAValueSince(ModelRecord record, long sinceMs) {
         return record.payload.key() != null
                 && model.topics.partitionsWith(record.log).stream()
                         .filter(other -> !other.equals(record.log) && other.findsKeys())
                         .flatMap(other -> other.newest(record.payload.key(), model.index()).stream())
-                        .anyMatch(older -> older.isLive()
+                        .anyMatch(older -> (older.isLive() || older.compactedMs > sinceMs)
                                 && (older.payload.value() != null
                                         ? older.appendedIndex <= record.appendedIndex
                                         : older.redundant
