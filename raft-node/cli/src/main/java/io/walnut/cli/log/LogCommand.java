@@ -4,9 +4,11 @@ import io.walnut.cli.options.ClientCommand;
 import io.walnut.cli.options.UsageErrors;
 import io.walnut.cli.output.PrintingCommand;
 import io.walnut.cli.output.Terminal;
+import io.walnut.client.LogDetails;
 import io.walnut.client.LogInfo;
 import io.walnut.client.LogSettings;
 import io.walnut.client.PartitionedLog;
+import io.walnut.client.TopicDetails;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.client.WebHookSettings;
@@ -261,11 +263,17 @@ public final class LogCommand implements Runnable {
                 walnut.setWebHook(log, settings.on(webHook(walnut, log)));
             }
             if (Partitions.of(walnut, log).isEmpty()) {
-                client.output.print(terminal, LogRows.row(walnut.alter(log, change), client.output));
+                LogDetails before = walnut.details(log);
+                LogDetails after = walnut.alter(log, change);
+                HistoryWarnings.print(before, after, terminal);
+                client.output.print(terminal, LogRows.row(after, client.output));
             } else {
                 PartitionedLog topic = walnut.partitioned(log);
+                TopicDetails before = topic.describe();
                 topic.alter(change);
-                client.output.print(terminal, LogRows.row(topic.describe(), client.output));
+                TopicDetails after = topic.describe();
+                HistoryWarnings.print(before, after, terminal);
+                client.output.print(terminal, LogRows.row(after, client.output));
             }
         }
     }
@@ -317,7 +325,9 @@ public final class LogCommand implements Runnable {
         protected void run(Walnut walnut) throws IOException {
             PartitionedLog topic = walnut.partitioned(name);
             topic.declare(!numbered);
-            client.output.print(terminal, LogRows.row(topic.describe(), client.output));
+            TopicDetails after = topic.describe();
+            HistoryWarnings.print(after, terminal);
+            client.output.print(terminal, LogRows.row(after, client.output));
         }
     }
 
