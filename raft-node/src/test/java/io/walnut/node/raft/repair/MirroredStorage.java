@@ -51,14 +51,28 @@ public final class MirroredStorage extends ForwardingStorage {
     public void cutPower(Runnable closeWal, Random random) throws IOException {
         crash();
         closeWal.run();
-        Map<String, byte[]> before = model.contents();
+        Map<String, byte[]> before = new TreeMap<>(model.contents());
         List<Map<String, byte[]>> images = model.crashImages().choose(1, random);
         Map<String, byte[]> after = images.get(random.nextInt(images.size()));
+        undoRenames(before, after);
         for (String name : Sets.union(before.keySet(), after.keySet())) {
             if (!Arrays.equals(before.get(name), after.get(name))) {
                 Files.deleteIfExists(directory.resolve(name));
                 if (after.containsKey(name)) {
                     Files.write(directory.resolve(name), after.get(name));
+                }
+            }
+        }
+    }
+
+    /** A file that gets its former name back is still the one to which a snapshot links, and keeps its flipped bits. */
+    private void undoRenames(Map<String, byte[]> before, Map<String, byte[]> after) throws IOException {
+        for (String former : Sets.difference(after.keySet(), before.keySet()).immutableCopy()) {
+            for (String name : Sets.difference(before.keySet(), after.keySet()).immutableCopy()) {
+                if (Arrays.equals(before.get(name), after.get(former)) && Files.exists(directory.resolve(name))) {
+                    Files.move(directory.resolve(name), directory.resolve(former));
+                    before.put(former, before.remove(name));
+                    break;
                 }
             }
         }
