@@ -34,6 +34,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.IntConsumer;
 import org.apache.kafka.common.InvalidRecordException;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.ApiException;
 import org.apache.kafka.common.errors.InvalidPidMappingException;
 import org.apache.kafka.common.errors.InvalidRequiredAcksException;
@@ -172,7 +173,8 @@ public final class ProduceApi {
                 && DelayedRequestGuard.joinsImplicitly(request.body())
                 && service.transactions().canEndEpochs();
         // Stamp the batch before checking it, so that no later batch can overtake it if it is refused.
-        NewBatch.Stamp stamp = stamp(log, header, connection, beginsAtZero);
+        var named = new TopicPartition(topic, partition.index());
+        NewBatch.Stamp stamp = stamp(named, log, header, connection, beginsAtZero);
         var settings = topics.produceSettings(topic);
         if (bytes.remaining() > settings.maxMessageBytes()) {
             throw new RecordTooLargeException("the batch has " + bytes.remaining()
@@ -216,11 +218,11 @@ public final class ProduceApi {
                 ServiceException cause = ServiceException.from(failure);
                 errors.report(batch, request.body().version(), cause, response);
                 if (!beginsAtZero) {
-                    unknown.failed(batch, connection, cause, response);
+                    unknown.failed(named, batch, connection, cause, response);
                 }
                 return response;
             }
-            unknown.appended(batch);
+            unknown.appended(named, batch);
             return response.setBaseOffset(receipt.firstOffset())
                     .setLogStartOffset(startOffset)
                     .setLogAppendTimeMs(settings.logAppendTime() ? receipt.timestampMs() : -1);
@@ -406,7 +408,7 @@ public final class ProduceApi {
     }
 
     private NewBatch.@Nullable Stamp stamp(
-            String log, DefaultRecordBatch batch, long connection, boolean beginsAtZero) {
+            TopicPartition named, String log, DefaultRecordBatch batch, long connection, boolean beginsAtZero) {
         if (!batch.hasProducerId() && !batch.isTransactional()) {
             return null;
         }
@@ -426,7 +428,7 @@ public final class ProduceApi {
                 batch.isTransactional(),
                 !beginsAtZero
                         && unknown.mayBeFirst(
-                                log, batch.producerId(), batch.producerEpoch(), sequence, position, connection));
+                                named, batch.producerId(), batch.producerEpoch(), sequence, position, connection));
     }
 
     /** Kafka's sequences wrap at 2^31. Returns the sequence nearest to the expected one that has these low bits. */

@@ -8,10 +8,10 @@ import io.walnut.node.service.batch.NewBatch;
 import io.walnut.node.service.call.ServiceException;
 import io.walnut.node.service.cluster.LeadershipView;
 import io.walnut.node.service.producer.ProducerOperations;
-import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.ProducerPosition;
 import java.time.Duration;
 import java.util.Map;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.message.ProduceResponseData.PartitionProduceResponse;
 import org.apache.kafka.common.protocol.Errors;
 import org.jspecify.annotations.Nullable;
@@ -27,7 +27,8 @@ final class UnknownProducers {
     /** The table takes at most 1/32 of the heap, even with the longest names. */
     private static final long REMEMBERED = Math.min(50_000, Runtime.getRuntime().maxMemory() / 32 / 500);
 
-    private record ProducerInLog(String log, long producerId, int epoch, long term) {}
+    /** Has the partition as the producer names it, because another log can take its place between two batches. */
+    private record ProducerInPartition(TopicPartition partition, long producerId, int epoch, long term) {}
 
     private record OldestBatch(long sequence, @Nullable LastRefusal refusal) {
         /**
@@ -43,7 +44,7 @@ final class UnknownProducers {
     private record LastRefusal(long connection, long nextConnection) {}
 
     /** Entries expire because a client may give up its oldest batch. */
-    private final Map<ProducerInLog, OldestBatch> oldest;
+    private final Map<ProducerInPartition, OldestBatch> oldest;
 
     private final ProducerOperations producers;
     private final LeadershipView leadership;
@@ -58,7 +59,7 @@ final class UnknownProducers {
                         return service.environment().nanoTime();
                     }
                 })
-                .<ProducerInLog, OldestBatch>build()
+                .<ProducerInPartition, OldestBatch>build()
                 .asMap();
         this.producers = service.producers();
         this.leadership = leadership;
@@ -66,27 +67,28 @@ final class UnknownProducers {
 
     /** Notes that a batch has arrived, and returns the value for {@link NewBatch.Stamp#anySequence}. */
     boolean mayBeFirst(
-            String log, long producerId, int epoch, long sequence, @Nullable ProducerPosition known, long connection) {
+            TopicPartition partition,
+            long producerId,
+            int epoch,
+            long sequence,
+            @Nullable ProducerPosition known,
+            long connection) {
         if (known != null) {
             // The log may forget the producer before this batch is appended. The batch that follows the known sequence
             // would then be the first.
             return sequence == known.nextSequence() && leadership.isOnlyMember();
         }
-        OldestBatch first = note(key(log, producerId, epoch), sequence, null);
+        OldestBatch first = note(key(partition, producerId, epoch), sequence, null);
         return sequence == first.sequence && (first.isRetriedOn(connection) || leadership.isOnlyMember());
     }
 
-    /**
-     * Another leader may have appended the batches that this node has seen in an earlier term. To a producer, a single log and partition 0
-     * of that name are the same partition, and one can replace the other between two batches.
-     */
-    private ProducerInLog key(String log, long producerId, int epoch) {
-        String name = LogName.partitionNumber(log) == 0 ? LogName.parent(log) : log;
-        return new ProducerInLog(name, producerId, epoch, leadership.isOnlyMember() ? 0 : leadership.term());
+    /** Another leader may have appended the batches that this node has seen in an earlier term. */
+    private ProducerInPartition key(TopicPartition partition, long producerId, int epoch) {
+        return new ProducerInPartition(partition, producerId, epoch, leadership.isOnlyMember() ? 0 : leadership.term());
     }
 
     /** Records a batch and its refusal, if any. Returns the producer's oldest batch, with the refusal that it had before this call. */
-    private synchronized OldestBatch note(ProducerInLog producer, long sequence, @Nullable LastRefusal refusal) {
+    private synchronized OldestBatch note(ProducerInPartition producer, long sequence, @Nullable LastRefusal refusal) {
         OldestBatch first = oldest.get(producer);
         if (first == null || sequence < first.sequence) {
             first = new OldestBatch(sequence, null);
@@ -98,13 +100,18 @@ final class UnknownProducers {
     }
 
     /** Replaces the error in the response if the batch has failed because the log does not know its producer. */
-    void failed(NewBatch batch, long connection, ServiceException failure, PartitionProduceResponse response) {
+    void failed(
+            TopicPartition partition,
+            NewBatch batch,
+            long connection,
+            ServiceException failure,
+            PartitionProduceResponse response) {
         NewBatch.Stamp stamp = batch.producer();
         if (stamp == null || !(failure instanceof ServiceException.Rejected rejected) || !rejected.unknownProducer) {
             return;
         }
         OldestBatch first = note(
-                key(batch.log(), stamp.producerId(), stamp.epoch()),
+                key(partition, stamp.producerId(), stamp.epoch()),
                 stamp.sequence(),
                 new LastRefusal(connection, KafkaPort.nextConnection()));
         if (first.sequence == 0) {
@@ -122,10 +129,10 @@ final class UnknownProducers {
         }
     }
 
-    void appended(NewBatch batch) {
+    void appended(TopicPartition partition, NewBatch batch) {
         NewBatch.Stamp stamp = batch.producer();
         if (stamp != null) {
-            oldest.remove(key(batch.log(), stamp.producerId(), stamp.epoch()));
+            oldest.remove(key(partition, stamp.producerId(), stamp.epoch()));
         }
     }
 }

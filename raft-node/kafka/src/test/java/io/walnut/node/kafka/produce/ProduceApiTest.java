@@ -241,6 +241,25 @@ class ProduceApiTest {
     }
 
     @Test
+    void anAppendToAnotherTopicLetsNoBatchOvertake() throws Exception {
+        String nested = topic + "/1";
+        cluster.walnut().delete(topic);
+        cluster.walnut().createLog(topic + "/0");
+        cluster.walnut().createLog(nested);
+        assertThat(produce(node, nested, stamped(0, 5)).errorCode())
+                .isEqualTo(Errors.UNKNOWN_TOPIC_OR_PARTITION.code());
+        cluster.walnut().createLog(nested + "/0");
+
+        ProduceRequest other = produce(topic, 1, stamped(0, 0));
+        other.data().topicData().iterator().next().partitionData().getFirst().setIndex(1);
+        node.send(other);
+        assertThat(produced(node).errorCode()).isZero();
+
+        assertThat(produce(node, nested, stamped(0, 6)).errorCode()).isEqualTo(Errors.NOT_ENOUGH_REPLICAS.code());
+        assertThat(produce(node, nested, stamped(0, 5)).errorCode()).isZero();
+    }
+
+    @Test
     void aProducerWhoseFirstBatchFailedIsNotUnknown() throws Exception {
         MemoryRecords damaged = stamped(0, 0);
         damaged.buffer().put(damaged.sizeInBytes() - 2, (byte) 'x');
