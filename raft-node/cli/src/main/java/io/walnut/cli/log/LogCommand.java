@@ -265,14 +265,14 @@ public final class LogCommand implements Runnable {
             if (Partitions.of(walnut, log).isEmpty()) {
                 LogDetails before = walnut.details(log);
                 LogDetails after = walnut.alter(log, change);
-                HistoryWarnings.print(before, after, terminal);
+                HistoryWarnings.altered(before, after, terminal);
                 client.output.print(terminal, LogRows.row(after, client.output));
             } else {
                 PartitionedLog topic = walnut.partitioned(log);
                 TopicDetails before = topic.describe();
                 topic.alter(change);
                 TopicDetails after = topic.describe();
-                HistoryWarnings.print(before, after, terminal);
+                HistoryWarnings.altered(before, after, terminal);
                 client.output.print(terminal, LogRows.row(after, client.output));
             }
         }
@@ -324,9 +324,10 @@ public final class LogCommand implements Runnable {
         @Override
         protected void run(Walnut walnut) throws IOException {
             PartitionedLog topic = walnut.partitioned(name);
+            TopicDetails before = topic.describe();
             topic.declare(!numbered);
             TopicDetails after = topic.describe();
-            HistoryWarnings.print(after, terminal);
+            HistoryWarnings.declared(before, after, terminal);
             client.output.print(terminal, LogRows.row(after, client.output));
         }
     }

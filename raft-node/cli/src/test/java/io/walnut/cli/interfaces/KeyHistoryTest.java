@@ -107,13 +107,20 @@ class KeyHistoryTest {
         walnut.createLog("whole");
         walnut.append("whole", put("k", "a"), put("k", "b"));
         walnut.trim("whole", 1);
+        ports.cli("", "log create singly --partitions 2");
+        walnut.append("singly/0", put("k", "a"));
+        walnut.createLog("numbered/0");
+        walnut.append("numbered/0", put("k", "a"));
 
-        for (String command :
-                List.of("log alter late --index-keys", "log alter table --index-keys --no-compact-by-key")) {
-            assertThat(ports.run("", command).err()).as(command).contains("they can have gaps");
+        for (String command : List.of(
+                "log alter late --index-keys",
+                "log alter table --index-keys --no-compact-by-key",
+                "log alter singly/0 --index-keys",
+                "log alter numbered --index-keys",
+                "log declare shard")) {
+            assertThat(ports.run("", command).err()).as(command).contains("the history of a key can have gaps");
             assertThat(ports.run("", command).err()).as("again: " + command).isEmpty();
         }
-        assertThat(ports.run("", "log declare shard").err()).contains("they can have gaps");
         assertThat(ports.run("", "log alter unused --index-keys").err()).isEmpty();
         assertThat(ports.run("", "log alter whole --index-keys").err()).isEmpty();
     }
