@@ -84,7 +84,7 @@ public final class DamagedStart {
         try {
             Wal wal = fitToSnapshot(salvage());
             wal.sealedFiles().parts().stream()
-                    .filter(SealedFiles.Part::isHole)
+                    .filter(part -> part.isHole() && part.lsns().to() > wal.startLsn())
                     .forEach(hole -> damage.add(hole.lsns(), "entries " + hole.lsns() + " were in a damaged file"));
             return wal;
         } catch (WalCorruptException e) {

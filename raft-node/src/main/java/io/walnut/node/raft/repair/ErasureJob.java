@@ -183,8 +183,10 @@ final class ErasureJob implements Job {
         return State.REWRITING;
     }
 
+    /** Leaves out a hole among the trimmed entries. No repair fills it, and it stays until the next trim. */
     private List<Part> remaining() {
         return store.wal().sealedFiles().parts().stream()
+                .filter(part -> !part.isHole() || part.lsns().to() > store.wal().startLsn())
                 .filter(part -> part.lsns().to() > fromLsn && part.lsns().from() < toLsn)
                 .toList();
     }
