@@ -72,7 +72,10 @@ final class DiskCopies {
         List<Proposal> entries = raft.history.proposed().stream()
                 .filter(entry -> !find(entry, segments).isEmpty())
                 .toList();
-        if (entries.isEmpty() || !wouldNotice(member, entries.getLast().index()) || !canSpare(member, entries)) {
+        if (entries.isEmpty()
+                || !wouldNotice(member, entries.getLast().index())
+                || !canSpare(member, entries)
+                || !canSpare(member, setAside(member))) {
             return;
         }
         Proposal entry = entries.get(random.nextInt(entries.size()));
@@ -101,6 +104,15 @@ final class DiskCopies {
                 }
             }
         }
+    }
+
+    /** Returns the live entries in a member's dropped and quarantined segments. It gives those up with its log. */
+    private List<Proposal> setAside(SimulatedMember member) throws IOException {
+        List<StoredFrame> frames = read(member.directory.resolve(DroppedSegments.DIRECTORY), "");
+        frames.addAll(read(member.directory.resolve("wal"), ".quarantined"));
+        return raft.history.live().stream()
+                .filter(entry -> !find(entry, frames).isEmpty())
+                .toList();
     }
 
     private void flip(String what, Path file, long position) throws IOException {
