@@ -457,9 +457,8 @@ public final class RepairWorld implements World {
             }
             runAfter(Duration.ofSeconds(5));
             SimulatedMember leader = raft.leader().orElse(null);
-            if (leader != null && raft.members.stream().allMatch(RepairWorld::lacksItsLastEntry)) {
-                raft.markCommit(
-                        leader); // Raft needs its last entry, even without a live record, until there is another
+            if (leader != null && waitsForAnAppend(leader.lastEntry().getIndex())) {
+                raft.markCommit(leader);
             }
             checkCopies();
         }
@@ -472,6 +471,18 @@ public final class RepairWorld implements World {
         }
         BrokenRule.check(troubles().isEmpty(), "repair", () -> String.join("; ", troubles()));
         return true;
+    }
+
+    /**
+     * storage.md: if no member has a good copy of one of the two newest entries, a member can "report it until the next append". Raft needs
+     * its last entry, and the term of the one before it.
+     */
+    private boolean waitsForAnAppend(long last) {
+        return raft.members.stream().allMatch(RepairWorld::lacksItsLastEntry)
+                || (raft.members.stream().allMatch(member -> member.isUp() && termAt(member, last - 1) == 0)
+                        && raft.members.stream()
+                                .anyMatch(member -> member.applied() == last
+                                        && member.log.damage().firstFrom(last - 1) == last - 1));
     }
 
     private static boolean lacksItsLastEntry(SimulatedMember member) {
