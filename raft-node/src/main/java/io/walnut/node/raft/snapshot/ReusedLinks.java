@@ -30,7 +30,9 @@ final class ReusedLinks {
         Files.move(deleted.directory(), building, StandardCopyOption.ATOMIC_MOVE);
         Set<String> segments = new HashSet<>(latest.image().segments());
         for (Path link : list(building)) {
-            if (!segments.contains(name(link))) {
+            // An installed snapshot has the leader's names, which other files can have here.
+            if (!segments.contains(name(link))
+                    || !isSameFile(link, latest.directory().resolve(name(link)))) {
                 DurableFiles.deleteTree(link);
             }
         }

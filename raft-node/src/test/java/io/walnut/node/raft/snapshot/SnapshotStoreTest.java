@@ -127,6 +127,20 @@ class SnapshotStoreTest {
         assertThat(image.resolveSibling("stray")).doesNotExist();
     }
 
+    @Test
+    void aDeletedSnapshotLeavesNoFileThatOnlyHasTheNameOfASegment() throws IOException {
+        Path first = imageOf("2-8", TermIndex.valueOf(2, 8));
+        Path link =
+                first.resolveSibling(SnapshotImage.readHeader(first).segments().getFirst());
+        Files.delete(link);
+        Files.writeString(link, "a segment of another member");
+        store.take(TermIndex.valueOf(2, 9), NO_CONFIGURATION, state, wal);
+
+        store.keepLatest();
+
+        assertThat(group.resolve("building")).isEmptyDirectory();
+    }
+
     private boolean isLinkToWal(Path link) {
         return assertDoesNotThrow(
                 () -> Files.isSameFile(link, group.resolve("wal").resolve(link.getFileName())));
