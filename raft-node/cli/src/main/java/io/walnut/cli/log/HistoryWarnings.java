@@ -28,8 +28,8 @@ final class HistoryWarnings {
         }
     }
 
-    static void declared(TopicDetails before, TopicDetails after, Terminal terminal) {
-        if (!before.declared() && after.declared() && keepsHistories(after) && hasHadRecords(after)) {
+    static void declared(boolean wasDeclared, TopicDetails after, Terminal terminal) {
+        if (!wasDeclared && after.declared() && keepsHistories(after) && hasHadRecords(after)) {
             warn(terminal);
         }
     }

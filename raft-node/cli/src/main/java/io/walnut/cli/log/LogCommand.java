@@ -324,11 +324,19 @@ public final class LogCommand implements Runnable {
         @Override
         protected void run(Walnut walnut) throws IOException {
             PartitionedLog topic = walnut.partitioned(name);
-            TopicDetails before = topic.describe();
+            boolean wasDeclared = isDeclared(topic);
             topic.declare(!numbered);
             TopicDetails after = topic.describe();
-            HistoryWarnings.declared(before, after, terminal);
+            HistoryWarnings.declared(wasDeclared, after, terminal);
             client.output.print(terminal, LogRows.row(after, client.output));
+        }
+
+        private static boolean isDeclared(PartitionedLog topic) {
+            try {
+                return topic.describe().declared();
+            } catch (WalnutException.LogNotFound e) {
+                return false; // the declaration then says which log is missing
+            }
         }
     }
 

@@ -123,6 +123,7 @@ class KeyHistoryTest {
         }
         assertThat(ports.run("", "log alter unused --index-keys").err()).isEmpty();
         assertThat(ports.run("", "log alter whole --index-keys").err()).isEmpty();
+        assertThat(ports.run("", "log declare nothing").err()).contains("there is no log 'nothing/0'");
     }
 
     @Test
