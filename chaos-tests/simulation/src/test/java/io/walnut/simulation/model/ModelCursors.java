@@ -71,6 +71,7 @@ final class ModelCursors {
         model.redeliveries.moved(move);
         if (move.offset() == Command.NO_CURSOR) {
             log.cursors.remove(move.cursor());
+            log.cursorRemovals.put(move.cursor(), model.index());
             model.topics.cursorRemoved(log, move.cursor());
             leases.remove(new Key(log.id, move.cursor()));
         } else {

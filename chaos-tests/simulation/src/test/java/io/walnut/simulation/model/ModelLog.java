@@ -27,6 +27,10 @@ public final class ModelLog {
     public final long createdIndex;
     public final NavigableMap<Long, ModelRecord> records = new TreeMap<>();
     public final Map<String, Long> cursors = new TreeMap<>();
+
+    /** The last entry that has removed each cursor. */
+    public final Map<String, Long> cursorRemovals = new TreeMap<>();
+
     public final ModelProducers producers;
     public long deletedIndex = ModelRecord.NEVER;
     public long start;

@@ -42,8 +42,10 @@ public final class Recipes implements Activity {
     private final List<SimulatedClient> workers;
     private final List<SimulatedClient> rivals;
 
-    /** By the id of the input log: the offset up to which the workers have stored their results. */
-    private final Map<Long, Long> processed = new HashMap<>();
+    /** By the id of the input log: how far the workers have stored their results. */
+    private final Map<Long, Progress> processed = new HashMap<>();
+
+    private record Progress(long offset, long index) {}
 
     public Recipes(Scene scene) {
         this.scene = scene;
@@ -290,11 +292,13 @@ public final class Recipes implements Activity {
             String output = scene.anyLog(random);
             var total = new WrittenRecord(null, scene.newValue());
             model.promises.whenAppended(total, record -> {
-                Long before = processed.put(input.id(), page.nextOffset);
+                Progress before = processed.put(input.id(), new Progress(page.nextOffset, model.index()));
+                // queues.md: the cursor "becomes the queue" of its name, which another user may then remove.
+                long removedIndex = model.log(input.id()).cursorRemovals.getOrDefault("work", -1L);
                 check(
-                        before == null || before == lease.offset(),
+                        before == null || before.offset == lease.offset() || removedIndex > before.index,
                         "workers process each record once",
-                        () -> record + " begins at " + lease.offset() + ", expected " + before);
+                        () -> record + " begins at " + lease.offset() + ", expected " + before.offset);
             });
             worker.say("stores the total of offsets " + lease.offset() + " to " + (page.nextOffset - 1) + " of "
                     + input.name() + " as " + total + " in " + output);
