@@ -107,7 +107,7 @@ public final class ModelTopics {
     }
 
     /** Returns all partitions of the topic of a log, or none. */
-    List<ModelLog> partitionsWith(ModelLog log) {
+    public List<ModelLog> partitionsWith(ModelLog log) {
         List<ModelLog> all = numbered(parent(log.name));
         return all.contains(log) ? all : List.of();
     }

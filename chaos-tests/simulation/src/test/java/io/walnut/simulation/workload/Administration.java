@@ -226,7 +226,13 @@ public final class Administration implements Activity {
 
     /** partitions.md: a trim "can fail with `Unavailable`" while the leader reads, or while a transaction hides records. Bug: partition-cannot-be-trimmed. */
     private Reasons removal(String name, long beforeOffset) {
+        List<ModelLog> read = scene.model
+                .find(name)
+                .filter(log -> log.findsKeys() && scene.model.topics.isDeclared(log))
+                .map(scene.model.topics::partitionsWith)
+                .orElse(List.of());
         return scene.reasons()
+                .may(Code.UNAVAILABLE, () -> read.stream().anyMatch(partition -> !partition.exists()))
                 .may(
                         Code.UNAVAILABLE,
                         name,
