@@ -2,13 +2,13 @@ package io.walnut.node.raft.repair;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.common.collect.Iterables;
 import io.walnut.node.raft.Rot;
 import io.walnut.node.raft.vote.VotingRule;
 import io.walnut.node.simulation.Scheduler;
 import io.walnut.wal.SealedFiles.Part;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -29,7 +29,7 @@ class TrimmedHoleTest {
             n3.crash();
             Rot.Spot trimmed = Rot.find(
                     n3.directory,
-                    Iterables.get(world.raft.history.proposed(), 4).bytes());
+                    List.copyOf(world.raft.history.proposed()).get(4).bytes());
             trimmed.flip();
             new Rot.Spot(trimmed.file(), 20).flip();
             n3.eraseWithin = Duration.ofMinutes(4);
