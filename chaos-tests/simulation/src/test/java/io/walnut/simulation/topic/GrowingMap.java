@@ -851,7 +851,7 @@ public final class GrowingMap implements Activity {
                 Map.of(Setting.COMPACT_BY_KEY, 1L, Setting.KEEP_DELETES_MS, Scene.pick(random, List.of(1L, 2000L, 0L)));
         if (model.topics.areStored() && random.nextInt(3) == 0) {
             client.say("creates two numbered logs one by one");
-            return Reply.call(client, 2, (node, call) -> {
+            return Reply.creating(client, TOPIC, (node, call) -> {
                         var _ = node.service().logs().create(call, topic.partition(0), settings, true);
                         return node.service().logs().create(call, topic.partition(1), settings, true);
                     })

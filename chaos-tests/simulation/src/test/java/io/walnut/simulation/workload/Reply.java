@@ -30,9 +30,26 @@ public record Reply<T>(T value, Code code, String message, boolean isFinal, bool
     /** Like {@link SimulatedClient#call(int, Reasons, SimulatedClient.Request)}. */
     public static <T> Reply<T> call(SimulatedClient client, int attempts, SimulatedClient.Request<T> request)
             throws InterruptedException {
+        return call(client, attempts, reasonsToRetry(client.scene), request);
+    }
+
+    /** For a call that creates the first partition of a topic. partitions.md: it "can fail with `Unavailable`" while a log gets that name. */
+    public static <T> Reply<T> creating(SimulatedClient client, String topic, SimulatedClient.Request<T> request)
+            throws InterruptedException {
+        Scene scene = client.scene;
+        return call(
+                client,
+                2,
+                reasonsToRetry(scene).may(Code.UNAVAILABLE, () -> scene.undeletingAs.contains(topic)),
+                request);
+    }
+
+    private static <T> Reply<T> call(
+            SimulatedClient client, int attempts, Reasons reasons, SimulatedClient.Request<T> request)
+            throws InterruptedException {
         Reply<T> reply;
         try {
-            reply = client.call(attempts, reasonsToRetry(client.scene), catching(request, attempts > 1));
+            reply = client.call(attempts, reasons, catching(request, attempts > 1));
         } catch (ServiceException e) {
             reply = refusal(e);
         }

@@ -44,6 +44,9 @@ public final class Scene {
     /** Requests that the network has held back, until an event delivers them. */
     final List<Runnable> lateRequests = new ArrayList<>();
 
+    /** The names that the running undeletes would give their logs. */
+    final List<String> undeletingAs = new ArrayList<>();
+
     /** The share of the requests that the network delays, or whose answers it loses. */
     public double lossRate;
 
@@ -198,11 +201,13 @@ public final class Scene {
                 model.deletions.purgedByHand.add(first);
                 service.deletedLogs().purge(call, name, first.id);
             } else {
+                undeletingAs.add(as);
                 var _ = service.deletedLogs()
                         .undelete(call, name, first.id, as, keepsExpired, first.id % 2 == 0 || client.equals("user"));
             }
         } finally {
             first.runningRecoveries--;
+            undeletingAs.remove(as);
         }
     }
 
