@@ -125,7 +125,7 @@ record RemovalRules(Model model) {
         }
     }
 
-    /** partitions.md: a compaction "keeps a delete [...] while another partition has an older value", or a copy of the delete. It looks again after the time for which deletes are kept. Bug: deletes-stay-for-ever. */
+    /** partitions.md: a compaction "keeps a delete [...] while another partition has an older value", or a copy of the delete. It "is checked again after `--keep-deletes`". Bug: deletes-stay-for-ever. */
     private boolean hasHiddenAValueSince(ModelRecord record, long sinceMs) {
         return record.payload.key() != null
                 && model.topics.partitionsWith(record.log).stream()
