@@ -224,15 +224,23 @@ public final class Administration implements Activity {
                 (node, call) -> node.service().trims().trim(call, log.name(), log.id(), offset));
     }
 
-    /** partitions.md: a trim "can fail with `Unavailable`" while the leader reads, or while a transaction hides records. Bug: partition-cannot-be-trimmed. */
+    /** partitions.md: a trim "can fail with `Unavailable`" while the leader reads, while a transaction hides records, or if the topic changes meanwhile. Bug: partition-cannot-be-trimmed. */
     private Reasons removal(String name, long beforeOffset) {
         List<ModelLog> read = scene.model
                 .find(name)
                 .filter(log -> log.findsKeys() && scene.model.topics.isDeclared(log))
                 .map(scene.model.topics::partitionsWith)
                 .orElse(List.of());
+        long beganIndex = scene.model.index();
         return scene.reasons()
                 .may(Code.UNAVAILABLE, () -> read.stream().anyMatch(partition -> !partition.exists()))
+                .may(
+                        Code.UNAVAILABLE,
+                        name,
+                        log -> log.findsKeys()
+                                && scene.model.topics.isDeclared(log)
+                                && scene.model.topics.partitionsWith(log).stream()
+                                        .anyMatch(other -> other.namedIndex > beganIndex))
                 .may(
                         Code.UNAVAILABLE,
                         name,
@@ -385,6 +393,7 @@ public final class Administration implements Activity {
                 .may(Code.UNAVAILABLE, () -> !purges && first.overlappingRecoveries > earlierOverlaps)
                 .may(Code.REFUSED, () -> first.name.contains("/"))
                 // partitions.md: "A log and a topic cannot have the same name".
+                .may(Code.UNAVAILABLE, () -> first.name.equals(name) && scene.creatingTopics.contains(as))
                 .may(
                         Code.REFUSED,
                         () -> !purges && !scene.model.logsOf(as + "/0").isEmpty());

@@ -37,11 +37,16 @@ public record Reply<T>(T value, Code code, String message, boolean isFinal, bool
     public static <T> Reply<T> creating(SimulatedClient client, String topic, SimulatedClient.Request<T> request)
             throws InterruptedException {
         Scene scene = client.scene;
-        return call(
-                client,
-                2,
-                reasonsToRetry(scene).may(Code.UNAVAILABLE, () -> scene.undeletingAs.contains(topic)),
-                request);
+        scene.creatingTopics.add(topic);
+        try {
+            return call(
+                    client,
+                    2,
+                    reasonsToRetry(scene).may(Code.UNAVAILABLE, () -> scene.undeletingAs.contains(topic)),
+                    request);
+        } finally {
+            scene.creatingTopics.remove(topic);
+        }
     }
 
     private static <T> Reply<T> call(

@@ -44,8 +44,11 @@ public final class Scene {
     /** Requests that the network has held back, until an event delivers them. */
     final List<Runnable> lateRequests = new ArrayList<>();
 
-    /** The names that the running undeletes would give their logs. */
+    /** The names that the running undeletes would give their single logs. */
     final List<String> undeletingAs = new ArrayList<>();
+
+    /** The topics whose first partition a running call creates. */
+    final List<String> creatingTopics = new ArrayList<>();
 
     /** The share of the requests that the network delays, or whose answers it loses. */
     public double lossRate;
@@ -196,18 +199,19 @@ public final class Scene {
         if (first.runningRecoveries++ > 0) {
             first.overlappingRecoveries++;
         }
+        String single = first.name.equals(name) ? as : null;
         try {
             if (as == null) {
                 model.deletions.purgedByHand.add(first);
                 service.deletedLogs().purge(call, name, first.id);
             } else {
-                undeletingAs.add(as);
+                undeletingAs.add(single);
                 var _ = service.deletedLogs()
                         .undelete(call, name, first.id, as, keepsExpired, first.id % 2 == 0 || client.equals("user"));
             }
         } finally {
             first.runningRecoveries--;
-            undeletingAs.remove(as);
+            undeletingAs.remove(single);
         }
     }
 
