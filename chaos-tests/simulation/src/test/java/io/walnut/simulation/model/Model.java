@@ -591,6 +591,7 @@ public final class Model {
     /** The command is null if it was rejected. */
     private void compare(ModelLog log, Command command) {
         log.withoutKeysIndex = log.findsKeys() ? log.withoutKeysIndex : index;
+        log.withoutHistoryIndex = log.keepsHistory() ? log.withoutHistoryIndex : index;
         Batches.Span span = replica.batches()
                 .span(log.id, 0, 0)
                 .orElseThrow(() -> new BrokenRule("a log stays until it is deleted", log.name));

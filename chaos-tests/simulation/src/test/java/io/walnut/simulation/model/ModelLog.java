@@ -41,6 +41,9 @@ public final class ModelLog {
     /** The last entry after which the log did not find keys, or -1. */
     public long withoutKeysIndex = -1;
 
+    /** The last entry after which the log kept no history, or -1. */
+    public long withoutHistoryIndex = -1;
+
     /** The queues that it got from its topic when it joined. */
     public final Set<String> inheritedQueues = new HashSet<>();
 

@@ -70,6 +70,7 @@ public final class StateFields {
             "Extras.originalName",
             "KeyMetadata.generation",
             "KeyMetadata.forgottenLsn",
+            "HistoryGaps.compactionEndLsn",
             "Extras.archived",
             "CursorState.owner",
             "CursorState.leaseEpoch",

@@ -203,7 +203,7 @@ public final class EventStore implements Activity {
                 () -> again + ", expected " + expected);
     }
 
-    private static boolean hasRemovedRecords(ModelLog log) {
+    static boolean hasRemovedRecords(ModelLog log) {
         return log.start > 0
                 || log.records.values().stream()
                         .anyMatch(record -> !record.isLive() && record.removal != ModelRecord.Removal.ABORTED);
@@ -240,7 +240,7 @@ public final class EventStore implements Activity {
             boolean backwards,
             BiPredicate<ModelRecord, ModelRecord> wanted)
             throws InterruptedException {
-        var expected = new HistoryCheck(model, map, name, key);
+        var expected = new HistoryCheck(new ModelTopic(scene.group, name), map, key);
         var reading = new SeenKey.Reading(new ModelTopic(scene.group, name), key);
         ModelRecord after = recordAt(first).orElse(null);
         long index = model.index();
@@ -267,7 +267,7 @@ public final class EventStore implements Activity {
                 check(
                         reply.code() == error
                                 || (reply.code() == Code.OFFSET_TRIMMED && after != null && isTrimmed(after))
-                                || (reply.code() == Code.REFUSED && name.equals(TOPIC) && map.mayRefuse()),
+                                || (reply.code() == Code.REFUSED && expected.mayRefuse()),
                         "each error has a reason",
                         () -> reply + ", expected " + error);
             }
@@ -315,8 +315,12 @@ public final class EventStore implements Activity {
 
     private void operate(RandomGenerator random) throws Exception {
         List<ModelLog> partitions = topic.partitions();
-        int how = random.nextInt(7);
+        int how = random.nextInt(8);
         if (partitions.isEmpty()) {
+            return;
+        }
+        if (how == 7) {
+            interruptHistories(random, partitions);
             return;
         }
         if (how == 6 && partitions.size() > 1) {
@@ -348,6 +352,27 @@ public final class EventStore implements Activity {
                 case 2 -> node.service().trims().trim(call, name, kept);
                 default -> node.service().alters().alter(call, name, settings, WebHook.NONE);
             }
+            return true;
+        });
+    }
+
+    /** Writes and removes events while the topic, or one partition, keeps no histories. The users then switch them on again. */
+    private void interruptHistories(RandomGenerator random, List<ModelLog> partitions) throws InterruptedException {
+        if (model.version() < StateVersion.KEY_HISTORY) {
+            return;
+        }
+        boolean compacts = random.nextBoolean();
+        var altered = random.nextInt(3) > 0 ? topic : new ModelTopic(scene.group, Scene.pick(random, partitions).name);
+        var _ = altered.alter(operator, compacts ? Map.of(Setting.COMPACT_BY_KEY, 1L) : Map.of(Setting.INDEX_KEYS, 0L));
+        String key = Scene.pick(random, KEYS);
+        for (int left = random.nextInt(5); left > 0; left--) {
+            append(operator, events(random, Scene.pick(random, partitions).name, key));
+        }
+        var trimmed = TopicName.of(Scene.pick(random, partitions).name);
+        var kept = new OffsetSpec.Last(random.nextLong(3));
+        operator.say("trims " + trimmed.name() + " to " + kept);
+        var _ = Reply.call(operator, 1, (node, call) -> {
+            node.service().trims().trim(call, trimmed, kept);
             return true;
         });
     }

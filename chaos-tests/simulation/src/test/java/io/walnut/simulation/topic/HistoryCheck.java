@@ -16,6 +16,7 @@ final class HistoryCheck {
     private static final String RULE = "a history has each record of its key once, in order";
 
     private final Model model;
+    private final ModelTopic topic;
     private final String name;
     private final String key;
     private final List<ModelLog> logs;
@@ -23,10 +24,11 @@ final class HistoryCheck {
     private final KeyMap map;
 
     /** For a linearizable read that begins now. */
-    HistoryCheck(Model model, KeyMap map, String name, String key) {
+    HistoryCheck(ModelTopic topic, KeyMap map, String key) {
         this.map = map;
-        this.model = model;
-        this.name = name;
+        this.topic = topic;
+        this.model = topic.group().model;
+        this.name = topic.name();
         this.key = key;
         this.logs = model.logsOf(name);
         this.beganIndex = model.index();
@@ -62,6 +64,7 @@ final class HistoryCheck {
                     record != null && record.visibleIndex <= model.index() && record.removedIndex > beganIndex,
                     "a reader gets only visible records",
                     each::toString);
+            check(!isSkipped(record), RULE, () -> record + " is a copy");
             check(
                     got.stream()
                             .noneMatch(earlier -> earlier.equals(record)
@@ -83,14 +86,13 @@ final class HistoryCheck {
         }
         for (ModelRecord shown :
                 Stream.concat(Stream.ofNullable(after), got.stream()).toList()) {
-            for (ModelRecord removed : all) {
-                check(
-                        removed.log.equals(shown.log)
-                                || removed.removedIndex > beganIndex
-                                || !map.cutsOff(removed, shown),
-                        "a history has no silent gap",
-                        () -> removed + " is missing after " + shown);
-            }
+            Stream.concat(
+                            all.stream().filter(other -> other.removedIndex <= beganIndex && cutsOff(other, shown)),
+                            wentWithTheirPartitions(shown))
+                    .forEach(removed -> check(
+                            removed.redundant || removed.lost || !isBefore(shown, removed),
+                            "a history has no silent gap",
+                            () -> removed + " is missing after " + shown));
         }
         for (ModelRecord record : all) {
             boolean due = record.visibleIndex <= beganIndex && !isHeldBack(record, now, all);
@@ -98,6 +100,7 @@ final class HistoryCheck {
             check(
                     got.contains(record)
                             || !record.isLive()
+                            || isSkipped(record)
                             || !(due || passed)
                             || countsAsTrimmed(record, all)
                             || (!record.log.name.equals(name) && record.wentWithAPartition(model))
@@ -105,6 +108,75 @@ final class HistoryCheck {
                     RULE,
                     () -> record + " is missing from " + got);
         }
+    }
+
+    /** keys.md: "A topic's history leaves out the copies of a delete that its consumers skip." */
+    private boolean isSkipped(ModelRecord record) {
+        return record.redundant && !record.log.name.equals(name);
+    }
+
+    /**
+     * Returns whether a history must leave out the records before one that has been removed. upgrades.md: the state knows nothing of
+     * the removals from before version 6, unless the keys are indexed later. partitions.md: "{@code log undelete --force} accepts the result."
+     * Bug: history-ignores-earlier-removals.
+     */
+    private boolean cutsOff(ModelRecord removed, ModelRecord shown) {
+        boolean isKnown = model.versionAt(removed.removedIndex) >= StateVersion.HISTORY_GAPS
+                || (removed.log.withoutKeysIndex >= removed.removedIndex
+                        && model.versionAt(removed.log.withoutKeysIndex + 1) >= StateVersion.HISTORY_GAPS);
+        return removed.removal != ModelRecord.Removal.ABORTED
+                && (isKnown
+                        ? Math.max(removed.log.namedIndex, shown.log.namedIndex) < removed.appendedIndex
+                        : !removed.log.equals(shown.log) && map.cutsOff(removed, shown));
+    }
+
+    /** Returns the records of the key in the partitions that the topic of a record has lost while it was declared. */
+    private Stream<ModelRecord> wentWithTheirPartitions(ModelRecord shown) {
+        return model.allLogs().stream()
+                .filter(log -> !shown.log.name.equals(name)
+                        && log.deletedIndex <= beganIndex
+                        && model.versionAt(log.deletedIndex) >= StateVersion.HISTORY_GAPS
+                        && model.topics.isDeclared(shown.log)
+                        && Math.max(model.topics.declaredIndex(shown.log), shown.log.namedIndex) < log.namedIndex
+                        && topic.partitionsAt(log.deletedIndex - 1).containsAll(List.of(log, shown.log)))
+                .flatMap(log -> log.records.values().stream())
+                .filter(record -> key.equals(record.payload.key())
+                        && record.appendedIndex > record.log.namedIndex
+                        && record.removal != ModelRecord.Removal.ABORTED);
+    }
+
+    /**
+     * keys.md: a history is refused "where it reaches a record from before the topic kept histories", if another partition has removed
+     * records or has been deleted. Bug: history-is-refused-after-any-trim.
+     */
+    boolean mayRefuse() {
+        List<ModelLog> family = model.allLogs().stream()
+                .filter(log -> log.name.startsWith(name + "/"))
+                .toList();
+        if (model.version() < StateVersion.HISTORY_GAPS
+                || model.find(name).isPresent()
+                || family.stream()
+                        .noneMatch(log -> EventStore.hasRemovedRecords(log)
+                                || log.deletions().findAny().isPresent())) {
+            return false;
+        }
+        long begunIndex = family.stream()
+                .mapToLong(
+                        log -> Math.max(log.withoutHistoryIndex, log.exists() ? model.topics.declaredIndex(log) : -1))
+                .max()
+                .orElseThrow();
+        return !topic.isDeclared()
+                || (begunIndex >= 0
+                        && topic.partitions().stream()
+                                .flatMap(log -> log.records.values().stream())
+                                .anyMatch(record ->
+                                        key.equals(record.payload.key()) && !isWellAfter(record, begunIndex)));
+    }
+
+    /** A trim that the leader has planned before an entry can be applied soon after it. */
+    private boolean isWellAfter(ModelRecord record, long index) {
+        return record.appendedIndex > index + 10
+                && record.appendedMs > topic.group().entry(index + 10).timeMs() + 2000;
     }
 
     /**

@@ -4,11 +4,9 @@ import io.walnut.cli.options.ClientCommand;
 import io.walnut.cli.options.UsageErrors;
 import io.walnut.cli.output.PrintingCommand;
 import io.walnut.cli.output.Terminal;
-import io.walnut.client.LogDetails;
 import io.walnut.client.LogInfo;
 import io.walnut.client.LogSettings;
 import io.walnut.client.PartitionedLog;
-import io.walnut.client.TopicDetails;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
 import io.walnut.client.WebHookSettings;
@@ -263,17 +261,11 @@ public final class LogCommand implements Runnable {
                 walnut.setWebHook(log, settings.on(webHook(walnut, log)));
             }
             if (Partitions.of(walnut, log).isEmpty()) {
-                LogDetails before = walnut.details(log);
-                LogDetails after = walnut.alter(log, change);
-                HistoryWarnings.altered(before, after, terminal);
-                client.output.print(terminal, LogRows.row(after, client.output));
+                client.output.print(terminal, LogRows.row(walnut.alter(log, change), client.output));
             } else {
                 PartitionedLog topic = walnut.partitioned(log);
-                TopicDetails before = topic.describe();
                 topic.alter(change);
-                TopicDetails after = topic.describe();
-                HistoryWarnings.altered(before, after, terminal);
-                client.output.print(terminal, LogRows.row(after, client.output));
+                client.output.print(terminal, LogRows.row(topic.describe(), client.output));
             }
         }
     }
@@ -324,19 +316,8 @@ public final class LogCommand implements Runnable {
         @Override
         protected void run(Walnut walnut) throws IOException {
             PartitionedLog topic = walnut.partitioned(name);
-            boolean wasDeclared = isDeclared(topic);
             topic.declare(!numbered);
-            TopicDetails after = topic.describe();
-            HistoryWarnings.declared(wasDeclared, after, terminal);
-            client.output.print(terminal, LogRows.row(after, client.output));
-        }
-
-        private static boolean isDeclared(PartitionedLog topic) {
-            try {
-                return topic.describe().declared();
-            } catch (WalnutException.LogNotFound e) {
-                return false; // the declaration then says which log is missing
-            }
+            client.output.print(terminal, LogRows.row(topic.describe(), client.output));
         }
     }
 

@@ -91,42 +91,6 @@ class KeyHistoryTest {
     }
 
     @Test
-    void theCommandThatStartsHistoriesWarnsOfEarlierGaps() {
-        ports.cli("", "log create late --partitions 2");
-        walnut.append("late/0", put("k", "a"));
-        walnut.append("late/1", put("k", "b"));
-        walnut.append("late/0", put("k", "c"));
-        walnut.trim("late/1", 1);
-        walnut.createLog("table", LogSettings.KEEP_ALL.withCompactByKey(true));
-        walnut.append("table", put("k", "a"), put("k", "b"));
-        walnut.compact("table");
-        walnut.createLog("shard/0", INDEXED);
-        walnut.append("shard/0", put("k", "a"));
-        ports.cli("", "log declare shard --numbered-logs");
-        ports.cli("", "log create unused --partitions 2");
-        walnut.createLog("whole");
-        walnut.append("whole", put("k", "a"), put("k", "b"));
-        walnut.trim("whole", 1);
-        ports.cli("", "log create singly --partitions 2");
-        walnut.append("singly/0", put("k", "a"));
-        walnut.createLog("numbered/0");
-        walnut.append("numbered/0", put("k", "a"));
-
-        for (String command : List.of(
-                "log alter late --index-keys",
-                "log alter table --index-keys --no-compact-by-key",
-                "log alter singly/0 --index-keys",
-                "log alter numbered --index-keys",
-                "log declare shard")) {
-            assertThat(ports.run("", command).err()).as(command).contains("the history of a key can have gaps");
-            assertThat(ports.run("", command).err()).as("again: " + command).isEmpty();
-        }
-        assertThat(ports.run("", "log alter unused --index-keys").err()).isEmpty();
-        assertThat(ports.run("", "log alter whole --index-keys").err()).isEmpty();
-        assertThat(ports.run("", "log declare nothing").err()).contains("there is no log 'nothing/0'");
-    }
-
-    @Test
     void anExistingLogIsIndexedAndKeepsItsRecords() {
         walnut.createLog("existing");
         for (int batch = 0; batch < 50; batch++) {

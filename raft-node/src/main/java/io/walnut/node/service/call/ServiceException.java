@@ -413,6 +413,16 @@ public abstract sealed class ServiceException extends Exception {
                 first.endOffset());
     }
 
+    /** Returns the error for a reader of a history that has paused while a log was compacted by key. */
+    public static ServiceException compactedMeanwhile(LogInfo log) {
+        return new OutOfRange(
+                Code.OFFSET_TRIMMED,
+                "log '" + log.name()
+                        + "' has been compacted meanwhile, and may have had the next record of the key; read the history from its start",
+                log.startOffset(),
+                log.endOffset());
+    }
+
     public static ServiceException rejected(Result.Rejection rejection) {
         return new Rejected(rejection, 0, false);
     }

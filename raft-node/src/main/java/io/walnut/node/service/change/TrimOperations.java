@@ -16,6 +16,7 @@ import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.node.service.topic.TopicOperations;
 import io.walnut.wal.logs.LogInfo;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
 import java.util.List;
@@ -111,8 +112,10 @@ public final class TrimOperations {
 
     private CompletableFuture<LogInfo> submit(CallContext call, LogInfo log, long beforeOffset)
             throws ServiceException {
+        boolean searches = replica.supports(StateVersion.HISTORY_GAPS)
+                && replica.trims().topicOf(log.id()).isPresent();
         marks.prepare(call, log.name(), Map.of(log.id(), beforeOffset));
-        return leader.change(new Command.Trim(log.name(), log.id(), beforeOffset));
+        return leader.change(new Command.Trim(log.name(), log.id(), beforeOffset, searches));
     }
 
     /** Returns whether the partitions must be trimmed with one command. */

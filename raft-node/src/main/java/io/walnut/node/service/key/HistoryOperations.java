@@ -126,6 +126,10 @@ public final class HistoryOperations {
         Map<Long, Long> firstLook =
                 logs(call, series).stream().collect(Collectors.toMap(LogInfo::id, replica::stableOffset));
         List<LogInfo> logs = logs(call, series);
+        for (LogInfo log : logs) {
+            generation =
+                    Math.max(generation, replica.keys().historyGaps(log.id()).compactionEndLsn());
+        }
         var history = new HistoryScan(replica, firstLook, logs, series.count() > 0, query.key(), deadlineNanos);
         List<Long> from = switch (start) {
             case HistoryQuery.Start.Edge() -> query.newestFirst() ? history.beforeLast(0) : history.start();
@@ -153,6 +157,9 @@ public final class HistoryOperations {
             if (continues && from.get(number) < log.startOffset()) {
                 throw ServiceException.trimmed(log.name(), from.get(number), log.startOffset(), log.endOffset());
             }
+            if (continues && wasCompactedSince(start, log, from.get(number))) {
+                throw ServiceException.compactedMeanwhile(log);
+            }
             after.add(log);
             trimmed |= log.startOffset() > logs.get(number).startOffset();
         }
@@ -160,13 +167,26 @@ public final class HistoryOperations {
         if (continues && mayHaveLostNext(series, after, start)) {
             throw ServiceException.partitionDeleted(series.name(), after.getFirst());
         }
-        if (logs.size() > 1) {
-            requireNoGap(keys.topics.topic(series), after, history, start, query.key());
-            if (trimmed && !continues) { // the page may have older records than one that the trim has removed
+        if (series.count() > 0) {
+            KnownTopic topic = keys.topics.topic(series);
+            var gaps = new HistoryGapCheck(replica, keys.topics, topic, after, query.key(), deadlineNanos);
+            if (logs.size() > 1) {
+                requireNoGap(topic, after, history, start, query.key());
+            }
+            if (start instanceof HistoryQuery.Start.After(String log, long offset)) {
+                gaps.requireNoGapAfter(after.get(partition(series, after, log)).name(), offset);
+            }
+            if (trimmed
+                    && !continues
+                    && logs.size() > 1) { // the page may have older records than one that the trim has removed
                 List<Long> kept = new HistoryScan(replica, firstLook, after, true, query.key(), deadlineNanos).start();
                 records = records.stream()
                         .filter(found -> found.record().baseOffset() >= kept.get(LogName.partitionNumber(found.log())))
                         .toList();
+            }
+            int shown = gaps.countShown(records);
+            if (shown < records.size()) {
+                return page(call, series, query.withLimit(shown), start);
             }
         }
         boolean reachesNewest = query.newestFirst() ? start instanceof HistoryQuery.Start.Edge : page.atEnd();
@@ -178,7 +198,16 @@ public final class HistoryOperations {
     /** Returns the generation of the keys of a topic that has lost a partition with records, and otherwise 0. */
     private long generationAfterLoss(LogSeries series) {
         KeyMetadata known = replica.keys().metadata(series.firstLogId());
-        return series.count() > 0 && known.deletedEnd() > 0 ? known.generation() : 0;
+        boolean hasLost = known.deletedEnd() > 0
+                || replica.keys().historyGaps(series.firstLogId()).deletedMs() > 0;
+        return series.count() > 0 && hasLost ? known.generation() : 0;
+    }
+
+    /** Returns whether a compaction since the reader's last page may have removed the record with which it continues. */
+    private boolean wasCompactedSince(HistoryQuery.Start start, LogInfo log, long from) {
+        return start instanceof HistoryQuery.Start.Resume(TopicPosition position)
+                && replica.keys().historyGaps(log.id()).compactionEndLsn() > position.generation()
+                && replica.compaction(log.id()).removedEnd() > from;
     }
 
     /** Returns whether a deleted partition may have had the record with which a reader continues. */
@@ -211,7 +240,7 @@ public final class HistoryOperations {
         if (!topic.state().declared()) {
             for (KeyMerger.Head oldest : history.oldest()) {
                 keys.topics.requireNoneForgotten(
-                        topic, oldest.partition(), oldest.order().lsn(), key);
+                        topic, oldest.partition(), oldest.order().lsn(), key, "name one of the logs");
             }
         }
     }

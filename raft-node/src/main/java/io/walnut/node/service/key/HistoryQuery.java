@@ -42,6 +42,10 @@ public record HistoryQuery(
         record Resume(TopicPosition position) implements Start {}
     }
 
+    HistoryQuery withLimit(int records) {
+        return new HistoryQuery(name, key, start, newestFirst, records, patience, consistency);
+    }
+
     void check() throws ServiceException {
         if (limit < 1 || limit > MAX_RECORDS) {
             throw ServiceException.invalid(

@@ -147,16 +147,27 @@ final class HistoryScan {
     List<Long> beforeLast(long records) throws ServiceException {
         List<KeyOffsets> all = offsets(start(), parts.stream().map(Part::end).toList(), true);
         var merger = new KeyMerger(replica, all, true);
+        var reader = new KeyRecords(replica, key, true, ofTopic);
         long passed = 0;
         for (int next; (next = merger.next()) >= 0; ) {
-            if (passed > 0 || isSettled(next, all.get(next).peek())) {
-                if (passed++ == records) {
-                    break;
-                }
+            KeyOffsets offsets = all.get(next);
+            boolean counts = passed > 0 || isSettled(next, offsets.peek());
+            if (counts && passed == records) {
+                break;
             }
-            long _ = all.get(next).take();
+            if (mayHaveCopies(offsets.log)) {
+                counts &= reader.take(offsets).isPresent();
+            } else {
+                long _ = offsets.take();
+            }
+            passed += counts ? 1 : 0;
         }
         return positions(all);
+    }
+
+    /** The index also has the copies of deletes, which only a compacted topic makes. */
+    private boolean mayHaveCopies(LogInfo log) {
+        return ofTopic && replica.keys().historyGaps(log.id()).compactionEndLsn() > 0;
     }
 
     /** Returns the position after a record. */
@@ -205,7 +216,7 @@ final class HistoryScan {
                 ? offsets(start(), position, true)
                 : offsets(position, parts.stream().map(Part::end).toList(), false);
         var merger = new KeyMerger(replica, all, backwards);
-        var reader = new KeyRecords(replica, key, backwards);
+        var reader = new KeyRecords(replica, key, backwards, ofTopic);
         List<GetOperations.Found> records = new ArrayList<>();
         long bytes = 0;
         int next;

@@ -50,7 +50,7 @@ final class KeyMerger {
         return new Head(partition, new WriteOrder(batch.timestampMs(), batch.lsn(), !yields, batch.slot()));
     }
 
-    private static boolean isDelete(LogReplica replica, LogInfo log, long offset) throws ServiceException {
+    static boolean isDelete(LogReplica replica, LogInfo log, long offset) throws ServiceException {
         List<Runnable> borrowed = new ArrayList<>();
         try {
             var query = new PageReader.Query(offset, offset + 1, 1, 0, BatchView::deletes);

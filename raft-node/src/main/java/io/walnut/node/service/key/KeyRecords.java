@@ -20,16 +20,19 @@ final class KeyRecords {
     private final LogReplica replica;
     private final ByteBuffer key;
     private final boolean backwards;
+    private final boolean skipsRedundant;
     private final Map<Long, RecordPage.Run> copies = new HashMap<>();
     private long logId;
 
-    KeyRecords(LogReplica replica, ByteBuffer key, boolean backwards) {
+    /** @param skipsRedundant whether to leave out the {@linkplain BatchView#isRedundant redundant copies} of deletes */
+    KeyRecords(LogReplica replica, ByteBuffer key, boolean backwards, boolean skipsRedundant) {
         this.replica = replica;
         this.key = key;
         this.backwards = backwards;
+        this.skipsRedundant = skipsRedundant;
     }
 
-    /** Takes the next offset, and returns a batch of its one record. Empty if the offset has become a gap. */
+    /** Takes the next offset, and returns a batch of its one record. Empty if the offset has become a gap, or is skipped. */
     Optional<RecordPage.Run> take(KeyOffsets offsets) throws ServiceException {
         LogInfo log = offsets.log;
         long offset = offsets.peek();
@@ -101,7 +104,7 @@ final class KeyRecords {
             }
             int position = record.end();
             next++;
-            if (record.next() && key.equals(record.key())) {
+            if (record.next() && key.equals(record.key()) && !(skipsRedundant && record.isRedundant())) {
                 copies.put(offset, run.copy(offset, 1, position, record.end()));
             }
         }

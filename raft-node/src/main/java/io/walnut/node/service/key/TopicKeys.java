@@ -104,7 +104,11 @@ public final class TopicKeys {
             if (again.isPresent()) {
                 writes.set(0, again.get());
                 requireNoneForgotten(
-                        topic, again.get().partition, again.get().write.order().lsn(), key);
+                        topic,
+                        again.get().partition,
+                        again.get().write.order().lsn(),
+                        key,
+                        "name one of the logs, or make them a topic with 'walnut log declare " + topic.name() + "'");
                 return writes;
             }
         }
@@ -130,16 +134,14 @@ public final class TopicKeys {
      *
      * @param partition the one that got a record of the key with that entry
      */
-    public void requireNoneForgotten(KnownTopic topic, int partition, long lsn, ByteBuffer key)
+    void requireNoneForgotten(KnownTopic topic, int partition, long lsn, ByteBuffer key, String advice)
             throws ServiceException {
         for (int number = 0; !topic.state().declared() && number < topic.partitions(); number++) {
             LogInfo other = partition(topic, number);
             if (number != partition && mayHaveForgottenSince(other, lsn - 1) && possibleEnd(topic, other, key) > 0) {
                 throw ServiceException.refused(
                         "log '" + other.name() + "' has removed records that may have replaced the key's record in '"
-                                + topic.partition(partition)
-                                + "'; name one of the logs, or make them a topic with 'walnut log declare "
-                                + topic.name() + "'");
+                                + topic.partition(partition) + "'; " + advice);
             }
         }
     }

@@ -12,7 +12,7 @@ import java.util.stream.Stream;
  *
  * @param newestLogId the highest id of its logs. It changes if any of them is replaced by another log of the same name
  * @param offsets by the numbers of the partitions
- * @param generation for a history in a topic that has lost a partition, the generation of its keys, which ends the text. Otherwise 0
+ * @param generation for a history, the LSN up to which its reader knows of deleted partitions and of compactions. It ends the text, unless it is 0
  */
 public record TopicPosition(long newestLogId, List<Long> offsets, long generation) {
     /** A position has an offset for each partition, and must fit into a URL or a header. */

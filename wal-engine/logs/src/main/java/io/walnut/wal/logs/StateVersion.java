@@ -181,6 +181,9 @@ public final class StateVersion {
     /** The keys of a batch can apply to its topic while its writer epoch applies only to its partition. */
     public static final int PARTITION_FENCES = 6;
 
+    /** A log stores its {@link HistoryGaps}, and a trim tells whether the leader has searched the keys of its records. */
+    public static final int HISTORY_GAPS = 6;
+
     /** The first release that supports each version, from version 1 on. */
     private static final List<String> RELEASES = List.of("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0");
 

@@ -57,8 +57,16 @@ public sealed interface Command {
     /** Seals a log: it accepts no more appends. Sealing it again is not an error. */
     record Seal(String name, long logId) implements Command {}
 
-    /** Removes the records below {@code beforeOffset}. It is not an error if they were already removed. */
-    record Trim(String name, long logId, long beforeOffset) implements Command {}
+    /**
+     * Removes the records below {@code beforeOffset}. It is not an error if they were already removed.
+     *
+     * @param searched whether the older records of their keys in the other partitions have been marked; see {@link Supersede}
+     */
+    record Trim(String name, long logId, long beforeOffset, boolean searched) implements Command {
+        public Trim(String name, long logId, long beforeOffset) {
+            this(name, logId, beforeOffset, false);
+        }
+    }
 
     /** Deletes a log with all its records. */
     record Delete(String name, long logId) implements Command {}
@@ -517,7 +525,7 @@ public sealed interface Command {
         }
     }
 
-    /** Trims each partition of a topic to its offset. Rejected if one of the offsets is beyond the end. */
+    /** Trims each partition of a topic to its offset, after a search of their keys. Rejected if one of the offsets is beyond the end. */
     record TrimSeries(LogSeries series, List<Long> offsets) implements Command {
         public TrimSeries {
             offsets = oneForEach(series, offsets);
@@ -811,6 +819,7 @@ public sealed interface Command {
             case TrimSeries _, Supersede _ -> StateVersion.SUPERSEDED_VALUES;
             case Retain retain when retain.hasExactOffsets() -> StateVersion.SUPERSEDED_VALUES;
             case Compact compact when compact.forgottenEnd() > 0 -> StateVersion.KEY_VERSIONS;
+            case Trim trim when trim.searched() -> StateVersion.HISTORY_GAPS;
             case Redeliver _ -> StateVersion.REDELIVERIES;
             case AtomicAppend atomic
             when atomic.settlements().stream().anyMatch(Settlement::endsRedelivery) -> StateVersion.REDELIVERIES;

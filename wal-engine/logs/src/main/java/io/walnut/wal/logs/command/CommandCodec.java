@@ -73,7 +73,7 @@ final class CommandCodec {
             case Seal seal -> named(2, 8, seal.name(), target -> target.putLong(seal.logId()));
             case Trim trim ->
                 named(
-                        3,
+                        trim.searched() ? 74 : 3,
                         8 + 8,
                         trim.name(),
                         target -> target.putLong(trim.logId()).putLong(trim.beforeOffset()));

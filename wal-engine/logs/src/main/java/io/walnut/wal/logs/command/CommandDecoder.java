@@ -71,9 +71,9 @@ final class CommandDecoder {
         return switch (kind) {
             case 1 -> new Create(first, bytes.string());
             case 2 -> new Seal(bytes.string(), first);
-            case 3 -> {
+            case 3, 74 -> {
                 long beforeOffset = bytes.i64();
-                yield new Trim(bytes.string(), first, beforeOffset);
+                yield new Trim(bytes.string(), first, beforeOffset, kind == 74);
             }
             case 4 -> new Delete(bytes.string(), first);
             case 5 -> new Append(first, items(bytes, ItemPrefix.NONE, 1), false);

@@ -6,6 +6,7 @@ import static io.walnut.wal.logs.image.Image.putText;
 import static io.walnut.wal.logs.image.ImageReader.readRanges;
 
 import io.walnut.wal.logs.Boundaries;
+import io.walnut.wal.logs.HistoryGaps;
 import io.walnut.wal.logs.ImageInput;
 import io.walnut.wal.logs.KeyMetadata;
 import io.walnut.wal.logs.LogPolicy.Setting;
@@ -88,7 +89,13 @@ final class TaggedFields {
                                     72,
                                     log -> log.returnedMs() != 0,
                                     (out, log) -> putVarint(out, log.returnedMs()),
-                                    (in, log) -> log.setReturnedMs(in.varint()))))
+                                    (in, log) -> log.setReturnedMs(in.varint())),
+                            new Field(
+                                    73,
+                                    log -> !log.historyGaps().equals(HistoryGaps.NONE),
+                                    (out, log) -> writeHistoryGaps(out, log.historyGaps()),
+                                    (in, log) -> log.setHistoryGaps(
+                                            new HistoryGaps(in.varint(), in.varint(), in.varint(), in.varint())))))
             .sorted(Comparator.comparingInt(Field::tag))
             .toList();
 
@@ -166,6 +173,13 @@ final class TaggedFields {
         putVarint(out, keys.strayEnd());
         putVarint(out, keys.deletedEnd());
         putNumbers(out, keys.compactionSwitches());
+    }
+
+    private static void writeHistoryGaps(DataOutputStream out, HistoryGaps gaps) throws IOException {
+        putVarint(out, gaps.removedMs());
+        putVarint(out, gaps.compactedMs());
+        putVarint(out, gaps.deletedMs());
+        putVarint(out, gaps.compactionEndLsn());
     }
 
     private static void writeOrigin(DataOutputStream out, LogState log) throws IOException {

@@ -19,6 +19,7 @@ final class KeyState {
     final RecentKeyWrites writes = new RecentKeyWrites();
     final IdempotencyKeys idempotency;
     final KeyMetadataUpdates metadata;
+    final HistoryGapUpdates historyGaps;
     final FormerNames formerNames;
     private final AppliedPosition applied;
     private final Catalog catalog;
@@ -30,6 +31,7 @@ final class KeyState {
         this.topicTable = topicTable;
         idempotency = new IdempotencyKeys(clock, catalog, topicTable);
         metadata = new KeyMetadataUpdates(applied, catalog.byId, topicTable);
+        historyGaps = new HistoryGapUpdates(applied, clock, catalog, topicTable);
         formerNames = new FormerNames(applied);
     }
 

@@ -1,5 +1,6 @@
 package io.walnut.wal.logs.machine;
 
+import io.walnut.wal.logs.HistoryGaps;
 import io.walnut.wal.logs.KeyMetadata;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.command.FirstAppend;
@@ -54,6 +55,18 @@ public final class Keys {
     public KeyMetadata metadata(long logId) {
         LogState log = byId.get(logId);
         return log == null ? KeyMetadata.NONE : log.keyMetadata();
+    }
+
+    /** Returns none if the log does not exist. */
+    public HistoryGaps historyGaps(long logId) {
+        LogState log = byId.get(logId);
+        return log == null ? HistoryGaps.NONE : log.historyGaps();
+    }
+
+    /** Returns the latest of the times in a log's {@link #historyGaps}, as users see it. */
+    public long historyGapsEndMs(long logId) {
+        HistoryGaps gaps = historyGaps(logId);
+        return clock.rewinds().visible(Math.max(gaps.ownMs(), gaps.deletedMs()));
     }
 
     /** Returns the offset below which a client may know records of this log or topic name from a log that is no longer kept under it. */

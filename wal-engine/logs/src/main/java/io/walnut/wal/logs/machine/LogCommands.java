@@ -8,6 +8,7 @@ import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.Configure;
 import io.walnut.wal.logs.state.CursorState;
 import io.walnut.wal.logs.state.LogState;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
@@ -48,6 +49,7 @@ record LogCommands(
                 configure.name(),
                 configure.logId(),
                 log -> Results.conflict(log, configure.changes()).orElseGet(() -> {
+                    keyState.historyGaps.configuring(List.of(log), configure.changes());
                     keyState.metadata.configure(log, configure.changes());
                     return Results.done(log);
                 }));

@@ -240,8 +240,8 @@ public final class LogStateMachine {
                         log.seal();
                         return Results.done(log);
                     });
-                case Trim(String name, long logId, long beforeOffset) ->
-                    catalog.withLog(name, logId, log -> trims.trim(log, beforeOffset));
+                case Trim(String name, long logId, long beforeOffset, boolean searched) ->
+                    catalog.withLog(name, logId, log -> trims.trim(log, beforeOffset, searched));
                 case Delete(String name, long logId) -> catalog.withLog(name, logId, deletes::deleteAlone);
                 case Alter(String name, long logId, LogSettings settings) ->
                     catalog.withLog(name, logId, log -> {

@@ -490,8 +490,12 @@ record TopicCommands(
                 : Optional.empty();
     }
 
-    /** Shrinks the topic to the partitions below a log that is about to be deleted on its own. */
-    void leave(LogState log) {
+    /**
+     * Shrinks the topic to the partitions below a log that is about to be deleted on its own.
+     *
+     * @param searched whether the leader has marked the older records of its keys
+     */
+    void leave(LogState log, boolean searched) {
         LogState first = topicTable.firstOf(log);
         if (first != null && topicTable.isReachedByCommonName(log)) {
             for (int number = LogName.partitionNumber(log.name()) + 1;
@@ -502,6 +506,7 @@ record TopicCommands(
             }
         }
         if (first != null && !first.equals(log)) {
+            keyState.historyGaps.deleting(first, log, searched);
             marksReached(log, log.pendingMarks());
             partitionsChanged(first); // first, so that the log has its place among the others if it is undeleted
             store(first, first.topic().withPartitions(LogName.partitionNumber(log.name())));
@@ -537,6 +542,7 @@ record TopicCommands(
     Result declare(List<LogState> partitions, boolean declared) {
         LogState first = partitions.getFirst();
         if (declared != first.topic().declared()) {
+            keyState.historyGaps.declaring(partitions, declared);
             store(first, withCommonQueues(partitions));
             keyState.metadata.endVersions(first);
             store(

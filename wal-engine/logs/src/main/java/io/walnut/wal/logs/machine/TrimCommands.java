@@ -23,16 +23,18 @@ record TrimCommands(
         KeyState keyState,
         TopicCommands topicCommands,
         ArchiveIndex archive) {
-    Result trim(LogState log, long beforeOffset) {
+    Result trim(LogState log, long beforeOffset, boolean searched) {
         if (beforeOffset < 0 || beforeOffset > log.info().endOffset()) {
             return Results.beyondEnd("cannot trim log '" + log.name() + "' before offset " + beforeOffset, log);
         }
-        trimBefore(log, beforeOffset);
+        trimBefore(log, beforeOffset, searched ? 0 : log.lastTimestampMs());
         return Results.done(log);
     }
 
-    private void trimBefore(LogState log, long offset) {
+    /** @param unsearchedMs no record that goes without a search of its key is newer; 0 after a search */
+    private void trimBefore(LogState log, long offset, long unsearchedMs) {
         if (offset > log.startOffset()) {
+            keyState.historyGaps.trimming(log, unsearchedMs);
             keyState.metadata.forgetting(log, 0);
         }
         removeBefore(log, offset);
@@ -56,7 +58,8 @@ record TrimCommands(
                         ? log.batches(index.files())
                                 .offsetWithinLimits(nowMs, clock.rewinds(), Retention.skipsGaps(applied.version()))
                         : 0;
-                expire(log, nowMs, log.dueOffset(withinLimits, Retention.skipsGaps(applied.version())));
+                long due = log.dueOffset(withinLimits, Retention.skipsGaps(applied.version()));
+                expire(log, nowMs, due, log.lastTimestampMs());
             }
         }
         return Result.applied();
@@ -71,9 +74,11 @@ record TrimCommands(
         });
         for (Retain.Due due : retain.logs()) {
             LogState log = byId.forChange(due.logId());
-            if (log != null) {
-                long exact = exactOnesHold ? due.exactOffset() : 0;
-                expire(log, nowMs, due.exactOffset() == Command.ANY_OFFSET ? dueOffset(log, due, nowMs) : exact);
+            if (log != null && due.exactOffset() == Command.ANY_OFFSET) {
+                boolean byAge = due.maxBytes() == 0 && log.settings().maxRecords() == 0;
+                expire(log, nowMs, dueOffset(log, due, nowMs), byAge ? due.cutoffMs() - 1 : log.lastTimestampMs());
+            } else if (log != null) {
+                expire(log, nowMs, exactOnesHold ? due.exactOffset() : 0, 0);
             }
         }
         return Result.applied();
@@ -85,8 +90,8 @@ record TrimCommands(
         return log.dueOffset(holds ? due.beforeOffset() : 0, Retention.skipsGaps(applied.version()));
     }
 
-    private void expire(LogState log, long nowMs, long beforeOffset) {
-        trimBefore(log, beforeOffset);
+    private void expire(LogState log, long nowMs, long beforeOffset, long unsearchedMs) {
+        trimBefore(log, beforeOffset, unsearchedMs);
         if (log.dueToBeSealed(nowMs, clock.rewinds())) {
             log.seal();
         }

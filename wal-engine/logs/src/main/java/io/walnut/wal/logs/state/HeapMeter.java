@@ -3,6 +3,7 @@ package io.walnut.wal.logs.state;
 import io.walnut.wal.logs.Boundaries;
 import io.walnut.wal.logs.HeapUsage;
 import io.walnut.wal.logs.HeapUsage.Amount;
+import io.walnut.wal.logs.HistoryGaps;
 import io.walnut.wal.logs.KeyMetadata;
 import io.walnut.wal.logs.LogSettings;
 import io.walnut.wal.logs.TopicState;
@@ -43,6 +44,7 @@ public final class HeapMeter {
     private static final int BOUNDARY_BYTES = 36;
     private static final int KEY_METADATA_BYTES = 80;
     private static final int SWITCH_BYTES = 20;
+    private static final int HISTORY_GAPS_BYTES = 48;
 
     private final LogsById byId;
     private Set<Long> changing = new HashSet<>();
@@ -156,6 +158,7 @@ public final class HeapMeter {
                                             + topicBytes(log.topic())
                                             + boundaryBytes(log.boundaries())
                                             + keyMetadataBytes(log.keyMetadata())
+                                            + (log.historyGaps().equals(HistoryGaps.NONE) ? 0 : HISTORY_GAPS_BYTES)
                                             + recoveryBytes(log)
                                     : 0));
             producerCount += (long) sign * log.producerCount();

@@ -3,6 +3,7 @@ package io.walnut.wal.logs.state;
 import io.walnut.wal.logs.BatchLocation;
 import io.walnut.wal.logs.Boundaries;
 import io.walnut.wal.logs.CursorSummary;
+import io.walnut.wal.logs.HistoryGaps;
 import io.walnut.wal.logs.KeyMetadata;
 import io.walnut.wal.logs.LiveOffsets;
 import io.walnut.wal.logs.LogAncestry;
@@ -90,6 +91,7 @@ public final class LogState extends BatchIndex {
         OffsetRanges superseded = OffsetRanges.NONE;
         PendingMarks pendingMarks = PendingMarks.NONE;
         KeyMetadata keys = KeyMetadata.NONE;
+        HistoryGaps historyGaps = HistoryGaps.NONE;
         Boundaries boundaries = Boundaries.NONE;
         long writerEpoch;
         long deletedMs;
@@ -123,6 +125,7 @@ public final class LogState extends BatchIndex {
             own.superseded = superseded;
             own.pendingMarks = pendingMarks;
             own.keys = keys;
+            own.historyGaps = historyGaps;
             own.boundaries = boundaries;
             own.writerEpoch = writerEpoch;
             own.deletedMs = deletedMs;
@@ -714,8 +717,8 @@ public final class LogState extends BatchIndex {
     /**
      * Copies the whole state of another log, except its id and name, its records and gaps, its leases and its open transactions.
      *
-     * @param time converts the times of the creation and of the last append
-     * @param lsn above {@link KeyMetadata#UNKNOWN_LSN}. It replaces the LSN at which the source has last removed records
+     * @param time converts the stored times
+     * @param lsn above {@link KeyMetadata#UNKNOWN_LSN}. It replaces the LSNs that the source has stored
      */
     public synchronized void adopt(LogState source, LongUnaryOperator time, long lsn) {
         LogState other = source.copy();
@@ -732,6 +735,7 @@ public final class LogState extends BatchIndex {
         own.keys = own.keys
                 .withGeneration(0)
                 .withForgotten(own.keys.forgottenLsn() > KeyMetadata.UNKNOWN_LSN ? lsn : 0, 0);
+        own.historyGaps = own.historyGaps.copied(time, lsn);
         own.transactions = null;
         own.cursors.changeQueues(queue -> queue.forget(own.compaction.removed()));
         own.cursors.endLeases();
@@ -968,6 +972,16 @@ public final class LogState extends BatchIndex {
         }
     }
 
+    public synchronized HistoryGaps historyGaps() {
+        return extras == null ? HistoryGaps.NONE : extras.historyGaps;
+    }
+
+    public synchronized void setHistoryGaps(HistoryGaps gaps) {
+        if (!gaps.equals(historyGaps())) {
+            extras().historyGaps = gaps;
+        }
+    }
+
     /** Returns whether the log was compacted by key when it got the record at an offset. */
     public synchronized boolean wasCompactedAt(long offset) {
         return policy().compactByKey() != keyMetadata().isSwitchedSince(offset);
@@ -987,6 +1001,9 @@ public final class LogState extends BatchIndex {
     public synchronized void limitTo(int stateVersion) {
         if (stateVersion < StateVersion.KEY_VERSIONS) {
             setKeyMetadata(KeyMetadata.NONE);
+        }
+        if (stateVersion < StateVersion.HISTORY_GAPS) {
+            setHistoryGaps(HistoryGaps.NONE);
         }
         if (stateVersion < StateVersion.BOUNDARIES) {
             setBoundaries(Boundaries.NONE);

@@ -149,6 +149,7 @@ public class CommandTest {
                     new Command.ImportKeys(List.of(new FirstAppend(new KeyHash(1, 2), 3, 4, 5, 6)))),
             Map.entry("0144" + SERIES_HEX + "010075 00", new Command.FinishRestore(SERIES, "u", false))));
 
+    private static final Command SEARCHED_TRIM = new Command.Trim("u", 1, 77, true);
     private static final Command TOPIC_LEASE = new Command.Lease(6, 300, "r", "w", 7, 5, true);
     private static final Command REDELIVER = new Command.Redeliver(
             6,
@@ -183,6 +184,7 @@ public class CommandTest {
             new Command.AtomicAppend(6, APPEND.items(), List.of(new Command.CursorMove(300, "reader", 76, 77, 5))),
             new Command.AtomicAppend(6, List.of(), List.of(new Command.CursorMove(1, "r", Command.ANY_OFFSET, 0, 0))),
             new Command.Lease(6, 300, "reader", "worker", 30_000, 5),
+            SEARCHED_TRIM,
             TOPIC_LEASE,
             REDELIVER,
             new Command.OpenProducer(300, 77, 5, false),
@@ -287,6 +289,12 @@ public class CommandTest {
             assertThat(Command.decode(command.encode())).isEqualTo(command);
             assertThat(command.stateVersion()).isEqualTo(6);
         }
+    }
+
+    @Test
+    void aSearchedTrimHasTheBytesOfTheFormatAndNeedsVersion6() {
+        assertThat(hex(SEARCHED_TRIM)).isEqualTo("014a" + "0100000000000000" + "4d00000000000000" + "010075");
+        assertThat(SEARCHED_TRIM.stateVersion()).isEqualTo(6);
     }
 
     @Test

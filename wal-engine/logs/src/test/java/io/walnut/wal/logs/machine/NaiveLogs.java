@@ -172,7 +172,7 @@ final class NaiveLogs {
                 create(timestampMs, name, settings);
             case Command.Seal(String name, long id) -> change(name, id, log -> log.sealed = true);
             case Command.Delete(String name, long id) -> change(name, id, logs::remove);
-            case Command.Trim(String name, long id, long before) -> trim(name, id, before);
+            case Command.Trim(String name, long id, long before, boolean _) -> trim(name, id, before);
             case Command.Alter(String name, long id, LogSettings settings) ->
                 change(name, id, log -> log.settings = settings);
             case Command.Fence(String name, long id, long epoch) -> fence(name, id, epoch);
