@@ -85,6 +85,23 @@ public final class ModelRecord {
                                                 && Objects.equals(newer.payload.key(), payload.key()))));
     }
 
+    /**
+     * Returns whether a removal from a log that is no longer a partition has passed this record. partitions.md: after a trim of its newest
+     * record, "the key is absent from the topic". Bug: deleted-partition-hides-newer-values.
+     */
+    public boolean wasPassedInAFormerPartition(Model model) {
+        String topic = log.name.replaceFirst("/\\d+$", "");
+        return wentWithAPartition(model)
+                || model.allLogs().stream()
+                        .filter(other -> other.name.startsWith(topic + "/")
+                                && !model.logsOf(topic).contains(other))
+                        .flatMap(other -> other.records.values().stream())
+                        .anyMatch(newer -> newer.removal == Removal.TRIMMED
+                                && newer.appendedIndex >= appendedIndex
+                                && log.existsAt(newer.removedIndex)
+                                && Objects.equals(newer.payload.key(), payload.key()));
+    }
+
     public boolean isLive() {
         return removal == null;
     }

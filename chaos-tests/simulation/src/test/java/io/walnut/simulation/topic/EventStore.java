@@ -217,7 +217,7 @@ public final class EventStore implements Activity {
 
     private boolean isTrimmed(ModelRecord record) {
         return record.offset < record.log.start
-                || record.wentWithAPartition(model)
+                || record.wasPassedInAFormerPartition(model)
                 || HistoryCheck.countsAsTrimmed(
                         record,
                         topic.logs().stream()

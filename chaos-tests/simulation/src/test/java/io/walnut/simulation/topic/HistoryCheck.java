@@ -103,7 +103,7 @@ final class HistoryCheck {
                             || isSkipped(record)
                             || !(due || passed)
                             || countsAsTrimmed(record, all)
-                            || (!record.log.name.equals(name) && record.wentWithAPartition(model))
+                            || (!record.log.name.equals(name) && record.wasPassedInAFormerPartition(model))
                             || !wanted.test(record, got.isEmpty() ? null : got.getFirst()),
                     RULE,
                     () -> record + " is missing from " + got);

@@ -117,7 +117,7 @@ public final class KeyMap {
 
     boolean mayBeAbsent(ModelRecord record) {
         return !record.isLive()
-                || record.wentWithAPartition(model)
+                || record.wasPassedInAFormerPartition(model)
                 || record.payload.value() == null
                 || record.expiresMs() - model.clocks.slackSince(record.appendedIndex) <= scene.scheduler.millis();
     }
