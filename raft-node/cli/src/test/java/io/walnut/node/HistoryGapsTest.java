@@ -13,6 +13,8 @@ import io.walnut.client.Record;
 import io.walnut.client.TopicRecord;
 import io.walnut.client.Walnut;
 import io.walnut.client.WalnutException;
+import io.walnut.protocol.v1.DeleteLogRequest;
+import io.walnut.protocol.v1.LogServiceGrpc;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import java.nio.file.Path;
@@ -24,6 +26,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInfo;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Histories that reach back to a time in which their topic kept none. */
@@ -40,11 +43,12 @@ class HistoryGapsTest {
     private KeyHistory history;
 
     @BeforeEach
-    void start(@TempDir Path directory) throws Exception {
+    void start(@TempDir Path directory, TestInfo test) throws Exception {
         cluster = new StorageCluster(directory, new Members(1));
         cluster.start(1);
         cluster.awaitReady();
-        apply(new Command.Upgrade(StateVersion.latest()));
+        apply(new Command.Upgrade(
+                test.getTags().contains("state-5") ? StateVersion.KEY_HISTORY : StateVersion.latest()));
         walnut = cluster.walnut;
         topic = walnut.partitioned("t");
         history = walnut.history("t", KEY);
@@ -87,8 +91,9 @@ class HistoryGapsTest {
     void aTrimThatWasPlannedBeforeTheIndexCountsAsEarlier() {
         topic.create(2, LogSettings.KEEP_ALL);
         appendAcrossPartitions();
+        long searchedLsn = cluster.member(1).logs().pages().state().nextLsn();
         topic.alter(INDEXED);
-        apply(new Command.Trim("t/1", Command.ANY_LOG, 1));
+        apply(new Command.Trim("t/1", Command.ANY_LOG, 1, searchedLsn, 0));
         assertRefused();
     }
 
@@ -109,14 +114,131 @@ class HistoryGapsTest {
         append("t/1", "a");
         append("t/0", "b");
         append("t/1", "c");
-        long cutoffMs = walnut.describe("t/0").lastAppend().orElseThrow().toEpochMilli();
-        long dayMs = Duration.ofDays(1).toMillis();
-        topic.alter(LogSettings.UNCHANGED.withMaxAge(Duration.ofDays(1)));
-        apply(new Command.Retain(
-                cutoffMs + dayMs,
-                List.of(new Command.Retain.Due(walnut.describe("t/1").id(), 1, cutoffMs, 0))));
+        Duration age = Duration.ofDays(1);
+        topic.alter(LogSettings.UNCHANGED.withMaxAge(age).withMaxBytes(1 << 30));
+        long laterMs =
+                walnut.describe("t/0").lastAppend().orElseThrow().plus(age).toEpochMilli();
+        cluster.member(1).logs().pages().state().retention().expiry(laterMs, 10).forEach(this::apply);
+        assertThat(walnut.describe("t/1").startOffset()).isEqualTo(1);
+
         topic.alter(INDEXED);
         assertThat(values(history.all())).containsExactly("b", "c");
+    }
+
+    @Test
+    void aTrimOfOnlyOlderRecordsLeavesNoGap() {
+        topic.create(2, LogSettings.KEEP_ALL);
+        append("t/1", "a");
+        append("t/0", "b");
+        append("t/1", "c");
+        walnut.trim("t/1", 1);
+        topic.alter(INDEXED);
+        assertThat(values(history.all())).containsExactly("b", "c");
+    }
+
+    @Test
+    void aSwitchWithoutAnEarlierRemovalLeavesNoGap() {
+        topic.create(3, COMPACTED.withMinCompactionLag(Duration.ofDays(1)));
+        append("t/0", "a");
+        append("t/0", "b");
+        appendOtherKey("t/1");
+        appendOtherKey("t/2");
+        topic.alter(INDEXED);
+        topic.alter(LogSettings.UNCHANGED.withIndexKeys(false));
+        List.of("t/0", "t/1", "t/2").forEach(log -> walnut.alter(log, INDEXED));
+
+        walnut.trim("t/1", 1);
+        deleteForcibly("t/2");
+        assertThat(values(history.all())).containsExactly("a", "b");
+    }
+
+    @Test
+    void aPartitionThatHasReturnedLeavesNoGap() {
+        topic.create(2, LogSettings.KEEP_ALL);
+        appendAcrossPartitions();
+        deleteForcibly("t/1");
+        undelete("t/1");
+        topic.alter(INDEXED);
+        assertThat(values(history.all())).containsExactly("a", "b", "c");
+    }
+
+    @Test
+    void aPartitionThatReturnsWhileTheIndexIsOffHasMissedTheMarksOfATrim() {
+        topic.create(2, LogSettings.KEEP_ALL.withIndexKeys(true));
+        append("t/1", "a");
+        append("t/0", "b");
+        append("t/0", "c");
+        deleteForcibly("t/1");
+        walnut.trim("t/0", 1);
+        topic.alter(LogSettings.UNCHANGED.withIndexKeys(false));
+        undelete("t/1");
+        topic.alter(INDEXED);
+        assertThatThrownBy(history::all).hasMessageContaining("may have a gap after offset 0 of 't/1'");
+    }
+
+    @Test
+    void aPartitionThatReturnsWhileTheIndexIsOffHasMissedTheMarksOfADeletion() {
+        topic.create(3, LogSettings.KEEP_ALL.withIndexKeys(true));
+        append("t/2", "a");
+        append("t/1", "b");
+        append("t/0", "c");
+        deleteForcibly("t/2");
+        deleteForcibly("t/1");
+        topic.grow(2);
+        topic.alter(LogSettings.UNCHANGED.withIndexKeys(false));
+        undelete("t/2");
+        topic.alter(INDEXED);
+        assertThatThrownBy(history::all).hasMessageContaining("may have a gap after offset 0 of 't/2'");
+    }
+
+    @Test
+    void aDeletedNumberedLogIsNoSilentGap() {
+        walnut.createLog("t/0");
+        walnut.createLog("t/1");
+        appendAcrossPartitions();
+        deleteForcibly("t/1");
+        topic.declare(true);
+        topic.alter(INDEXED);
+        assertRefused();
+    }
+
+    @Test
+    @Tag("state-5")
+    void aTrimBeforeTheUpgradeIsNoSilentGap() {
+        topic.create(2, LogSettings.KEEP_ALL);
+        appendAcrossPartitions();
+        walnut.trim("t/1", 1);
+        apply(new Command.Upgrade(StateVersion.latest()));
+        topic.alter(INDEXED);
+        assertRefused();
+    }
+
+    @Test
+    @Tag("state-5")
+    void aRecordFromBeforeTheUpgradeMayHaveBeenInAnyPartition() {
+        String home = "t/" + PartitionedLog.partitionOf(KEY, 2);
+        String other = home.equals("t/0") ? "t/1" : "t/0";
+        topic.create(2, COMPACTED.withMinCompactionLag(Duration.ofDays(1)));
+        append(home, "a");
+        append(other, "b");
+        append(other, "c");
+        apply(new Command.Upgrade(StateVersion.latest()));
+        walnut.alter(other, LogSettings.UNCHANGED.withMinCompactionLag(Duration.ZERO));
+        walnut.compact(other);
+        topic.alter(INDEXED);
+        assertThatThrownBy(history::all).hasMessageContaining("may have a gap after offset 0 of '" + home + "'");
+    }
+
+    @Test
+    void aDeleteThatWasCopiedWithoutAGrowthIsShownOnce() {
+        topic.create(2, COMPACTED.withMinCompactionLag(Duration.ofDays(1)));
+        append("t/0", "a");
+        append("t/1", "b");
+        topic.append(Record.delete(KEY));
+        topic.alter(INDEXED);
+        assertThat(values(history.all())).containsExactly("a", "b", "deleted");
+        assertThat(values(history.readLast(2))).containsExactly("b", "deleted");
+        assertThat(values(history.readBackwards())).containsExactly("deleted", "b", "a");
     }
 
     @Test
@@ -179,12 +301,12 @@ class HistoryGapsTest {
         topic.create(2, COMPACTED);
         append("t/1", "a");
         append("t/0", "b");
-        walnut.append("t/1", Record.of("other".getBytes(UTF_8), new byte[0]));
-        walnut.append("t/1", Record.of("other".getBytes(UTF_8), new byte[0]));
+        appendOtherKey("t/1");
+        appendOtherKey("t/1");
         walnut.trim("t/1", 1);
         walnut.compact("t/1");
+        topic.alter(LogSettings.UNCHANGED.withCompactByKey(false));
         topic.alter(INDEXED);
-        pause();
         append("t/1", "c");
         assertThat(values(history.all())).containsExactly("b", "c");
     }
@@ -225,6 +347,8 @@ class HistoryGapsTest {
         walnut.alter("t", INDEXED);
         assertThatThrownBy(() -> reader.poll(Duration.ZERO)).isInstanceOf(WalnutException.OffsetTrimmed.class);
 
+        assertThatThrownBy(() -> values(history.readAfter("t", 0))).isInstanceOf(WalnutException.OffsetTrimmed.class);
+
         var next = history.read();
         assertThat(values(next)).containsExactly("c");
         append("t", "d");
@@ -248,6 +372,25 @@ class HistoryGapsTest {
     private void append(String log, String value) {
         walnut.append(log, Record.of(KEY, value.getBytes(UTF_8)));
         pause();
+    }
+
+    private void appendOtherKey(String log) {
+        walnut.append(log, Record.of("other".getBytes(UTF_8), new byte[0]));
+        pause();
+    }
+
+    private void deleteForcibly(String log) {
+        walnut.admin()
+                .call(
+                        LogServiceGrpc.getDeleteLogMethod(),
+                        DeleteLogRequest.newBuilder()
+                                .setName(log)
+                                .setForce(true)
+                                .build());
+    }
+
+    private void undelete(String log) {
+        walnut.undelete(walnut.listDeleted(log).getFirst(), log);
     }
 
     private static void pause() {

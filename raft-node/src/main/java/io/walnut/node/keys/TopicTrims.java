@@ -22,6 +22,7 @@ import io.walnut.wal.logs.machine.Keys;
 import io.walnut.wal.logs.machine.LogStateMachine;
 import io.walnut.wal.record.BatchView;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -89,6 +90,29 @@ public final class TopicTrims {
         return topicOf(logId)
                 .map(KnownTopic::id)
                 .or(() -> new RemovalNotices(pages.state()).scopeAwaitingNotice(logId));
+    }
+
+    /** Returns the value for the command of a removal whose preparation begins now. See {@link Command.Trim}. */
+    public long searchedLsn() {
+        return pages.state().supports(StateVersion.HISTORY_GAPS) ? pages.state().nextLsn() : 0;
+    }
+
+    /** Returns the command that trims a log. May read index files. */
+    public Command.Trim command(LogInfo log, long beforeOffset, long searchedLsn) {
+        boolean mayLeaveGaps = pages.state().supports(StateVersion.HISTORY_GAPS)
+                && LogName.partitionNumber(log.name()) >= 0
+                && beforeOffset > log.startOffset();
+        return mayLeaveGaps
+                ? new Command.Trim(log.name(), log.id(), beforeOffset, searchedLsn, newestMs(log, beforeOffset))
+                : new Command.Trim(log.name(), log.id(), beforeOffset);
+    }
+
+    private long newestMs(LogInfo log, long beforeOffset) {
+        try {
+            return storedMsAt(log.id(), beforeOffset - 1, BatchSummary::lastMs);
+        } catch (UncheckedIOException e) {
+            return 0; // a trim must get past a damaged index
+        }
     }
 
     /** Returns whether {@link #prepare} has anything to do. May read index files. */

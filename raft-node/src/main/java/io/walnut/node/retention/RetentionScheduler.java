@@ -165,9 +165,10 @@ public final class RetentionScheduler implements AutoCloseable {
         Lists.partition(single, logsPerCommand).forEach(logs -> apply(new Command.Retain(nowMs, logs)));
         boolean leftOut = false;
         List<Command.Retain.Due> ready = new ArrayList<>();
+        long searchedLsn = trims.searchedLsn();
         for (List<Command.Retain.Due> topic : byTopic(due)) {
             if (!ready.isEmpty() && ready.size() + topic.size() > logsPerCommand) {
-                apply(new Command.Retain(nowMs, List.copyOf(ready)));
+                apply(new Command.Retain(nowMs, List.copyOf(ready), searchedLsn));
                 ready.clear();
             }
             if (trims.needPreparation(offsets(topic))) {
@@ -177,7 +178,7 @@ public final class RetentionScheduler implements AutoCloseable {
             }
         }
         if (!ready.isEmpty()) {
-            apply(new Command.Retain(nowMs, ready));
+            apply(new Command.Retain(nowMs, ready, searchedLsn));
         }
         searchIsDue = leftOut;
     }
@@ -189,11 +190,12 @@ public final class RetentionScheduler implements AutoCloseable {
     private void expireAfterSearch() {
         for (Command command :
                 searchIsDue ? pages.state().retention().expiry(tick(), Integer.MAX_VALUE) : List.<Command>of()) {
-            if (command instanceof Command.Retain(long nowMs, List<Command.Retain.Due> logs)) {
+            if (command instanceof Command.Retain(long nowMs, List<Command.Retain.Due> logs, long _)) {
                 byTopic(logs)
                         .forEach(topic -> asLeader(() -> {
+                            long searchedLsn = trims.searchedLsn();
                             prepare(topic);
-                            apply(new Command.Retain(nowMs, topic));
+                            apply(new Command.Retain(nowMs, topic, searchedLsn));
                         }));
             }
         }

@@ -3,12 +3,12 @@ package io.walnut.node.tier;
 import io.walnut.node.config.TierConfig;
 import io.walnut.node.read.ArchiveReader;
 import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.archive.Extent;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.machine.ArchiveIndex;
 import java.io.IOException;
 import java.util.ArrayDeque;
-import java.util.List;
 import java.util.Queue;
 
 /**
@@ -42,12 +42,13 @@ final class ArchiveRetention {
                 && next.range() instanceof Extent extent
                 && index.extents(extent.logId()).has(extent)) {
             long logId = extent.logId();
-            long before = Math.max(
-                    next.cutoffMs() > extent.batches().firstMs() ? reader.offsetAt(index, extent, next.cutoffMs()) : 0,
-                    offsetWithinBytes(index, extent, next));
+            long withinAge =
+                    next.cutoffMs() > extent.batches().firstMs() ? reader.offsetAt(index, extent, next.cutoffMs()) : 0;
+            long before = Math.max(withinAge, offsetWithinBytes(index, extent, next));
             if (removesRecords(logId, before)) {
-                var trim = new Command.Retain.Due(logId, before, next.cutoffMs(), next.maxBytes());
-                member.commit(new Command.Retain(searchedMs, List.of(member.prepare(trim))));
+                boolean byAge = before == withinAge && member.state().supports(StateVersion.HISTORY_GAPS);
+                var trim = new Command.Retain.Due(logId, before, next.cutoffMs(), byAge ? 0 : next.maxBytes());
+                member.commit(member.prepare(searchedMs, trim));
             }
         }
         return false;

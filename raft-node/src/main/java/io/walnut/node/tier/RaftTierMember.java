@@ -68,9 +68,10 @@ record RaftTierMember(RaftMember raft, RaftLeader leader, TopicTrims trims, Node
     }
 
     @Override
-    public Command.Retain.Due prepare(Command.Retain.Due trim) throws IOException {
+    public Command.Retain prepare(long nowMs, Command.Retain.Due trim) throws IOException {
+        long searchedLsn = trims.searchedLsn();
         if (trims.groupOf(trim.logId()).isEmpty()) {
-            return trim;
+            return new Command.Retain(nowMs, List.of(trim));
         }
         long offset = state().retention().dueOffset(trim);
         try {
@@ -79,7 +80,7 @@ record RaftTierMember(RaftMember raft, RaftLeader leader, TopicTrims trims, Node
             throw new IOException(
                     "the keys to remove are still being looked up in the other partitions: " + e.getMessage(), e);
         }
-        return trim.exactly(offset);
+        return new Command.Retain(nowMs, List.of(trim.exactly(offset)), searchedLsn);
     }
 
     @Override

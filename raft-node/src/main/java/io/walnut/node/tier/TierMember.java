@@ -29,7 +29,7 @@ interface TierMember {
     long nowMs();
 
     /** Marks the older values in other partitions that this trim would uncover, and returns the trim to commit. See {@code TopicTrims}. */
-    Command.Retain.Due prepare(Command.Retain.Due trim) throws IOException;
+    Command.Retain prepare(long nowMs, Command.Retain.Due trim) throws IOException;
 
     /** Returns whether a disk of the cluster is nearly full. */
     boolean isShortOfSpace();

@@ -274,8 +274,8 @@ final class TierSimulation implements AutoCloseable {
         }
 
         @Override
-        public Command.Retain.Due prepare(Command.Retain.Due trim) {
-            return trim;
+        public Command.Retain prepare(long nowMs, Command.Retain.Due trim) {
+            return new Command.Retain(nowMs, List.of(trim));
         }
 
         @Override

@@ -450,7 +450,7 @@ public final class Model {
             case Command.ConfigureTopicQueue queue -> topics.configure(partitions(queue.series()), queue);
             case Command.MoveTopicCursor move -> topics.move(partitions(move.series()), move);
             case Command.DeleteSeries delete -> partitions(delete.series()).forEach(this::delete);
-            case Command.TrimSeries(LogSeries series, List<Long> offsets) ->
+            case Command.TrimSeries(LogSeries series, List<Long> offsets, long _) ->
                 IntStream.range(0, offsets.size())
                         .forEach(number -> trim(existing(series.logName(number)), offsets.get(number)));
             case Command.UseQueues use -> queues.apply(use, (Result.Queues) result);

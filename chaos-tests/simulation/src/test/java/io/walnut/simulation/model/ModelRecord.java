@@ -41,6 +41,9 @@ public final class ModelRecord {
     /** Whether it is a copy of a delete that a reader of its whole topic skips. */
     public boolean redundant;
 
+    /** Whether its log was compacted by key when it was appended. */
+    public final boolean whileCompacted;
+
     /** Whether the leader has begun to remove it by a trim, or with its partition. */
     boolean removalBegun;
 
@@ -65,6 +68,7 @@ public final class ModelRecord {
         this.appendedMs = batch.timestampMs();
         this.appendedIndex = index;
         this.decidedIndex = index;
+        this.whileCompacted = log.isCompacted();
         this.batchOffset = batch.firstOffset();
         this.batchBytes = batchBytes;
     }

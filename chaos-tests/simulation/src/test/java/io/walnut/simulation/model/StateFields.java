@@ -70,7 +70,7 @@ public final class StateFields {
             "Extras.originalName",
             "KeyMetadata.generation",
             "KeyMetadata.forgottenLsn",
-            "HistoryGaps.compactionEndLsn",
+            "Extras.historyGaps",
             "Extras.archived",
             "CursorState.owner",
             "CursorState.leaseEpoch",

@@ -64,7 +64,10 @@ final class HistoryCheck {
                     record != null && record.visibleIndex <= model.index() && record.removedIndex > beganIndex,
                     "a reader gets only visible records",
                     each::toString);
-            check(!isSkipped(record), RULE, () -> record + " is a copy");
+            check(
+                    !isSkipped(record) && got.stream().noneMatch(earlier -> isSurelyRepeatedBy(earlier, record)),
+                    RULE,
+                    () -> record + " is a copy");
             check(
                     got.stream()
                             .noneMatch(earlier -> earlier.equals(record)
@@ -101,6 +104,8 @@ final class HistoryCheck {
                     got.contains(record)
                             || !record.isLive()
                             || isSkipped(record)
+                            || (record.log.withoutHistoryIndex >= record.appendedIndex
+                                    && all.stream().anyMatch(other -> areOneDelete(record, other) && !other.redundant))
                             || !(due || passed)
                             || countsAsTrimmed(record, all)
                             || (!record.log.name.equals(name) && record.wasPassedInAFormerPartition(model))
@@ -110,7 +115,21 @@ final class HistoryCheck {
         }
     }
 
-    /** keys.md: "A topic's history leaves out the copies of a delete that its consumers skip." */
+    private static boolean areOneDelete(ModelRecord one, ModelRecord other) {
+        return one.payload.value() == null
+                && other.payload.value() == null
+                && one.appendedIndex == other.appendedIndex
+                && !one.log.equals(other.log);
+    }
+
+    /** Before version 6, the state does not store when compaction was switched. */
+    private boolean isSurelyRepeatedBy(ModelRecord earlier, ModelRecord later) {
+        return areOneDelete(earlier, later)
+                && earlier.whileCompacted
+                && model.versionAt(earlier.appendedIndex) >= StateVersion.KEY_VERSIONS;
+    }
+
+    /** keys.md: a delete that a compacted topic has copied to several partitions "is shown once". */
     private boolean isSkipped(ModelRecord record) {
         return record.redundant && !record.log.name.equals(name);
     }

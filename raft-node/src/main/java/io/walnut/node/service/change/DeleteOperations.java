@@ -125,11 +125,12 @@ public final class DeleteOperations {
     /** Deletes a single log, or the last partition of a topic. */
     private CompletableFuture<LogInfo> submit(CallContext call, LogInfo log) throws ServiceException {
         var series = new LogSeries(log.name(), log.id(), 0);
+        long searchedLsn = replica.trims().searchedLsn();
         Optional<KnownTopic> topic = replica.trims().topicOf(log.id());
         if (topic.isPresent()) {
             requireNoUnreadDelete(call, topic.get(), log);
             marks.prepareDeletion(call, log);
-            return leader.change(new Command.SoftDelete(leader.nowMs(), series, log.endOffset()));
+            return leader.change(new Command.SoftDelete(leader.nowMs(), series, log.endOffset(), searchedLsn));
         }
         return leader.change(
                 isRecoverable(series)

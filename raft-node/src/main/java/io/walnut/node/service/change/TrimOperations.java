@@ -16,7 +16,6 @@ import io.walnut.node.service.state.LogLeader;
 import io.walnut.node.service.state.LogReplica;
 import io.walnut.node.service.topic.TopicOperations;
 import io.walnut.wal.logs.LogInfo;
-import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.LogSeries;
 import java.util.List;
@@ -97,8 +96,7 @@ public final class TrimOperations {
                     .toList();
             for (int done = 0; done < due.size(); done += CONCURRENT_TRIMS) {
                 var trims = due.subList(done, Math.min(due.size(), done + CONCURRENT_TRIMS)).stream()
-                        .map(each -> leader.change(
-                                new Command.Trim(each.log().name(), each.log().id(), each.offset())))
+                        .map(each -> leader.change(replica.trims().command(each.log(), each.offset(), 0)))
                         .toArray(CompletableFuture<?>[]::new);
                 try {
                     wait.forChange(call, CompletableFuture.allOf(trims));
@@ -112,10 +110,9 @@ public final class TrimOperations {
 
     private CompletableFuture<LogInfo> submit(CallContext call, LogInfo log, long beforeOffset)
             throws ServiceException {
-        boolean searches = replica.supports(StateVersion.HISTORY_GAPS)
-                && replica.trims().topicOf(log.id()).isPresent();
+        long searchedLsn = replica.trims().searchedLsn();
         marks.prepare(call, log.name(), Map.of(log.id(), beforeOffset));
-        return leader.change(new Command.Trim(log.name(), log.id(), beforeOffset, searches));
+        return leader.change(replica.trims().command(log, beforeOffset, searchedLsn));
     }
 
     /** Returns whether the partitions must be trimmed with one command. */
@@ -128,11 +125,12 @@ public final class TrimOperations {
 
     private CompletableFuture<LogInfo> submit(CallContext call, LogSeries series, List<LogOffset> offsets)
             throws ServiceException {
+        long searchedLsn = replica.trims().searchedLsn();
         marks.prepare(
                 call,
                 series.name(),
                 offsets.stream().collect(Collectors.toMap(each -> each.log().id(), LogOffset::offset)));
         return leader.change(new Command.TrimSeries(
-                series, offsets.stream().map(LogOffset::offset).toList()));
+                series, offsets.stream().map(LogOffset::offset).toList(), searchedLsn));
     }
 }

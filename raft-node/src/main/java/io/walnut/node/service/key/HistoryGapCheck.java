@@ -10,7 +10,6 @@ import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.command.KeyHash;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -20,9 +19,6 @@ import org.jspecify.annotations.Nullable;
  * mark. See {@link HistoryGaps}. For one page of one thread.
  */
 final class HistoryGapCheck {
-    private static final Comparator<BatchLocation> OLDEST_FIRST =
-            Comparator.comparingLong(BatchLocation::timestampMs).thenComparingLong(BatchLocation::lsn);
-
     private final LogReplica replica;
     private final TopicKeys keys;
     private final KnownTopic topic;
@@ -87,13 +83,13 @@ final class HistoryGapCheck {
         LogInfo log = logs.get(LogName.partitionNumber(name));
         BatchLocation batch = replica.batchAt(log, offset).orElse(null);
         long storedMs = batch == null ? 1 : batch.timestampMs();
-        if (storedMs <= replica.keys().historyGaps(topic.id()).deletedMs()) {
-            return Optional.of(gap(name, offset, "a partition was deleted while the topic kept no histories"));
+        if (storedMs <= replica.keys().historyGaps(topic.id()).topic().deletedMs()) {
+            return Optional.of(gap(name, offset, "a deleted partition may have had the next record"));
         }
         List<Removals> later = removals().stream()
                 .filter(other -> other.log.id() != log.id()
                         && storedMs <= other.gaps.ownMs()
-                        && (batch == null || other.firstBehind == null || !isOlder(other.firstBehind, batch)))
+                        && (batch == null || other.firstBehind == null || !KeyMerger.isOlder(other.firstBehind, batch)))
                 .toList();
         if (later.isEmpty()) {
             return Optional.empty();
@@ -107,14 +103,14 @@ final class HistoryGapCheck {
                 && wasTheValue(log, offset, batch, compactedMs)) {
             return Optional.empty();
         }
-        String cause = "'" + later.getFirst().log.name() + "' has removed records while the topic kept no histories";
+        String cause = "'" + later.getFirst().log.name() + "' has removed records whose keys are not known";
         return Optional.of(gap(name, offset, cause));
     }
 
     private ServiceException gap(String log, long offset, String cause) {
         return ServiceException.refused("the history of the key in '" + topic.name() + "' may have a gap after offset "
                 + offset + " of '" + log + "', because " + cause + ". If the key has always been in '" + log
-                + "', read its history there; otherwise read only its newer records (--last or --newest-first)");
+                + "', read its history there; otherwise only newer records can be read, as with --newest-first");
     }
 
     private List<Removals> removals() throws ServiceException {
@@ -124,7 +120,7 @@ final class HistoryGapCheck {
                 HistoryGaps gaps = replica.keys().historyGaps(log.id());
                 long end =
                         Math.max(log.startOffset(), replica.compaction(log.id()).removedEnd());
-                if (gaps.ownMs() > 0 && end > 0 && keys.possibleEnd(topic, log, key) > 0) {
+                if (gaps.ownMs() > 0 && (gaps.predatesHomes() || keys.possibleEnd(topic, log, key) > 0)) {
                     found.add(new Removals(
                             log, gaps, replica.firstStored(log, end).orElse(null)));
                 }
@@ -137,7 +133,7 @@ final class HistoryGapCheck {
     /** Returns whether a get returned this record at a time. While gets are exact, no newer record of the key can have been removed. */
     private boolean wasTheValue(LogInfo own, long offset, BatchLocation batch, long timeMs) throws ServiceException {
         for (LogInfo log : logs) {
-            long from = log.id() == own.id() ? offset + 1 : firstNotOlder(log, batch);
+            long from = log.id() == own.id() ? offset + 1 : KeyMerger.firstNotOlder(replica, log, batch);
             long stable = replica.stableOffset(log);
             var offsets = new KeyOffsets(replica, log, KeyHash.of(key), from, stable, false, deadlineNanos);
             // An open transaction may hide a record of the key.
@@ -149,24 +145,5 @@ final class HistoryGapCheck {
             }
         }
         return !KeyMerger.isDelete(replica, own, offset);
-    }
-
-    /** Returns the offset from which a log has no batch that is older than this one. */
-    private long firstNotOlder(LogInfo log, BatchLocation batch) throws ServiceException {
-        long low = log.startOffset();
-        for (long high = log.endOffset(); low < high; ) {
-            long middle = (low + high) >>> 1;
-            BatchLocation found = replica.firstStored(log, middle).orElse(null);
-            if (found != null && isOlder(found, batch)) {
-                low = Math.min(high, found.endOffset());
-            } else {
-                high = middle;
-            }
-        }
-        return low;
-    }
-
-    private static boolean isOlder(BatchLocation one, BatchLocation other) {
-        return OLDEST_FIRST.compare(one, other) < 0;
     }
 }

@@ -120,16 +120,13 @@ public final class HistoryOperations {
         List<Long> resumed = start instanceof HistoryQuery.Start.Resume(TopicPosition position)
                 ? resume(call, series, position, query)
                 : List.of();
-        long generation = generationAfterLoss(series);
+        long afterLoss = generationAfterLoss(series);
         KeyVersions.Start begun = keys.versions.start(series);
         long deadlineNanos = wait.lookupDeadlineNanos(call);
         Map<Long, Long> firstLook =
                 logs(call, series).stream().collect(Collectors.toMap(LogInfo::id, replica::stableOffset));
         List<LogInfo> logs = logs(call, series);
-        for (LogInfo log : logs) {
-            generation =
-                    Math.max(generation, replica.keys().historyGaps(log.id()).compactionEndLsn());
-        }
+        long generation = Math.max(afterLoss, lastCompactionEnd(logs));
         var history = new HistoryScan(replica, firstLook, logs, series.count() > 0, query.key(), deadlineNanos);
         List<Long> from = switch (start) {
             case HistoryQuery.Start.Edge() -> query.newestFirst() ? history.beforeLast(0) : history.start();
@@ -171,14 +168,13 @@ public final class HistoryOperations {
             KnownTopic topic = keys.topics.topic(series);
             var gaps = new HistoryGapCheck(replica, keys.topics, topic, after, query.key(), deadlineNanos);
             if (logs.size() > 1) {
-                requireNoGap(topic, after, history, start, query.key());
+                requireNextKept(topic, after, start, query.key());
             }
             if (start instanceof HistoryQuery.Start.After(String log, long offset)) {
                 gaps.requireNoGapAfter(after.get(partition(series, after, log)).name(), offset);
             }
-            if (trimmed
-                    && !continues
-                    && logs.size() > 1) { // the page may have older records than one that the trim has removed
+            // The page may have older records than one that the trim has removed.
+            if (trimmed && !continues && logs.size() > 1) {
                 List<Long> kept = new HistoryScan(replica, firstLook, after, true, query.key(), deadlineNanos).start();
                 records = records.stream()
                         .filter(found -> found.record().baseOffset() >= kept.get(LogName.partitionNumber(found.log())))
@@ -199,8 +195,15 @@ public final class HistoryOperations {
     private long generationAfterLoss(LogSeries series) {
         KeyMetadata known = replica.keys().metadata(series.firstLogId());
         boolean hasLost = known.deletedEnd() > 0
-                || replica.keys().historyGaps(series.firstLogId()).deletedMs() > 0;
+                || replica.keys().historyGaps(series.firstLogId()).topic().deletedMs() > 0;
         return series.count() > 0 && hasLost ? known.generation() : 0;
+    }
+
+    private long lastCompactionEnd(List<LogInfo> logs) {
+        return logs.stream()
+                .mapToLong(log -> replica.keys().historyGaps(log.id()).compactionEndLsn())
+                .max()
+                .orElse(0);
     }
 
     /** Returns whether a compaction since the reader's last page may have removed the record with which it continues. */
@@ -223,9 +226,8 @@ public final class HistoryOperations {
         };
     }
 
-    /** Throws in the cases in which no mark shows whether records are missing between those of two partitions. */
-    private void requireNoGap(
-            KnownTopic topic, List<LogInfo> logs, HistoryScan history, HistoryQuery.Start start, ByteBuffer key)
+    /** Throws if a reader continues after a trimmed record, and another partition may have trimmed the next one. */
+    private void requireNextKept(KnownTopic topic, List<LogInfo> logs, HistoryQuery.Start start, ByteBuffer key)
             throws ServiceException {
         if (start instanceof HistoryQuery.Start.After(String name, long offset)) {
             LogInfo own = logs.get(LogName.partitionNumber(name));
@@ -235,12 +237,6 @@ public final class HistoryOperations {
                                     && other.startOffset() > 0
                                     && keys.topics.possibleEnd(topic, other, key) > 0)) {
                 throw ServiceException.trimmed(name, offset, own.startOffset(), own.endOffset());
-            }
-        }
-        if (!topic.state().declared()) {
-            for (KeyMerger.Head oldest : history.oldest()) {
-                keys.topics.requireNoneForgotten(
-                        topic, oldest.partition(), oldest.order().lsn(), key, "name one of the logs");
             }
         }
     }

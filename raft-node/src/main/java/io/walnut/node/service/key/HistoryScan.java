@@ -156,13 +156,52 @@ final class HistoryScan {
                 break;
             }
             if (mayHaveCopies(offsets.log)) {
-                counts &= reader.take(offsets).isPresent();
+                counts &= take(reader, next, offsets).isPresent();
             } else {
                 long _ = offsets.take();
             }
             passed += counts ? 1 : 0;
         }
         return positions(all);
+    }
+
+    /** Takes the next offset, and returns its record unless that is gone or a copy. */
+    private Optional<RecordPage.Run> take(KeyRecords reader, int partition, KeyOffsets offsets)
+            throws ServiceException {
+        long offset = offsets.peek();
+        Optional<RecordPage.Run> record = reader.take(offsets);
+        return record.isPresent() && mayHaveCopies(offsets.log) && isRepeatedDelete(partition, offset)
+                ? Optional.empty()
+                : record;
+    }
+
+    /**
+     * Returns whether a compacted topic has got a delete in another partition with the same entry, and the history shows that one later.
+     * Such copies have no mark if no boundary orders them.
+     */
+    private boolean isRepeatedDelete(int partition, long offset) throws ServiceException {
+        LogInfo log = parts.get(partition).log;
+        BatchLocation batch =
+                replica.keys().wasCompactedAt(log.id(), offset) && KeyMerger.isDelete(replica, log, offset)
+                        ? replica.batchAt(log, offset).orElse(null)
+                        : null;
+        for (int number = 0; batch != null && number < parts.size(); number++) {
+            Part other = parts.get(number);
+            if (number == partition
+                    || !offsets(other, other.log.startOffset(), other.end, false)
+                            .hasNext()) {
+                continue;
+            }
+            KeyOffsets later = offsets(other, KeyMerger.firstNotOlder(replica, other.log, batch), other.end, false);
+            while (later.hasNext() && KeyMerger.isInEntry(replica, other.log, later.peek(), batch)) {
+                long found = later.take();
+                if (KeyMerger.matches(replica, other.log, found, record -> record.deletes() && !record.isRedundant())
+                        && KeyMerger.isBefore(rank(partition, offset), rank(number, found))) {
+                    return true;
+                }
+            }
+        }
+        return false;
     }
 
     /** The index also has the copies of deletes, which only a compacted topic makes. */
@@ -174,6 +213,10 @@ final class HistoryScan {
     List<Long> after(int partition, long offset) throws ServiceException {
         Part own = parts.get(partition);
         KeyOffsets itself = offsets(own, offset, Math.min(offset + 1, own.end), false);
+        if (replica.keys().historyGaps(own.log.id()).compactionEndLsn() > 0
+                && replica.compaction(own.log.id()).removed().skip(offset) != offset) {
+            throw ServiceException.compactedMeanwhile(own.log);
+        }
         if (offset >= own.log.startOffset() && !itself.hasNext()) {
             throw ServiceException.invalid("log '" + own.log.name() + "' has no record of the key at offset " + offset
                     + "; expected a record of its history");
@@ -197,19 +240,6 @@ final class HistoryScan {
         return position;
     }
 
-    /** Returns the place of the key's oldest record in each partition that has one. */
-    List<KeyMerger.Head> oldest() throws ServiceException {
-        List<KeyMerger.Head> heads = new ArrayList<>();
-        for (int number = 0; number < parts.size(); number++) {
-            Part part = parts.get(number);
-            KeyOffsets offsets = offsets(part, part.log.startOffset(), part.end, false);
-            if (offsets.hasNext()) {
-                heads.add(rank(number, offsets.peek()));
-            }
-        }
-        return heads;
-    }
-
     /** Reads from a position to the end or, going backwards, to the start. */
     HistoryPage read(List<Long> position, boolean backwards, int limit) throws ServiceException {
         List<KeyOffsets> all = backwards
@@ -229,7 +259,7 @@ final class HistoryScan {
                 next = -1;
                 break;
             }
-            Optional<RecordPage.Run> record = reader.take(offsets);
+            Optional<RecordPage.Run> record = take(reader, next, offsets);
             record.ifPresent(run -> records.add(new GetOperations.Found(offsets.log.name(), run)));
             bytes += record.map(run -> run.bytes().remaining()).orElse(0);
         }

@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.PriorityQueue;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
 /** Merges the offsets of a key in all partitions into the order of their appends, or its reverse. For one thread. */
@@ -18,6 +19,9 @@ final class KeyMerger {
     /** Breaks ties as a get does, which treats the record in the lowest partition as the newest. */
     private static final Comparator<Head> OLDEST_FIRST =
             Comparator.comparing(Head::order).thenComparing(Head::partition, Comparator.reverseOrder());
+
+    private static final Comparator<BatchLocation> ENTRIES =
+            Comparator.comparingLong(BatchLocation::timestampMs).thenComparingLong(BatchLocation::lsn);
 
     private final LogReplica replica;
     private final List<KeyOffsets> partitions;
@@ -51,13 +55,45 @@ final class KeyMerger {
     }
 
     static boolean isDelete(LogReplica replica, LogInfo log, long offset) throws ServiceException {
+        return matches(replica, log, offset, BatchView::deletes);
+    }
+
+    static boolean matches(LogReplica replica, LogInfo log, long offset, Predicate<BatchView> test)
+            throws ServiceException {
         List<Runnable> borrowed = new ArrayList<>();
         try {
-            var query = new PageReader.Query(offset, offset + 1, 1, 0, BatchView::deletes);
+            var query = new PageReader.Query(offset, offset + 1, 1, 0, test::test);
             return replica.read(log, query, borrowed::add).runs().stream().anyMatch(run -> run.baseOffset() == offset);
         } finally {
             borrowed.forEach(Runnable::run);
         }
+    }
+
+    /** Returns whether a batch came with an earlier entry than another. */
+    static boolean isOlder(BatchLocation one, BatchLocation other) {
+        return ENTRIES.compare(one, other) < 0;
+    }
+
+    static boolean isInEntry(LogReplica replica, LogInfo log, long offset, BatchLocation batch)
+            throws ServiceException {
+        return replica.batchAt(log, offset)
+                .filter(own -> ENTRIES.compare(own, batch) == 0)
+                .isPresent();
+    }
+
+    /** Returns the offset from which a log has no batch that {@link #isOlder} than this one. */
+    static long firstNotOlder(LogReplica replica, LogInfo log, BatchLocation batch) throws ServiceException {
+        long low = log.startOffset();
+        for (long high = log.endOffset(); low < high; ) {
+            long middle = (low + high) >>> 1;
+            BatchLocation found = replica.firstStored(log, middle).orElse(null);
+            if (found != null && isOlder(found, batch)) {
+                low = Math.min(high, found.endOffset());
+            } else {
+                high = middle;
+            }
+        }
+        return low;
     }
 
     /** Returns the earliest place that a record of a batch can have. */

@@ -104,11 +104,7 @@ public final class TopicKeys {
             if (again.isPresent()) {
                 writes.set(0, again.get());
                 requireNoneForgotten(
-                        topic,
-                        again.get().partition,
-                        again.get().write.order().lsn(),
-                        key,
-                        "name one of the logs, or make them a topic with 'walnut log declare " + topic.name() + "'");
+                        topic, again.get().partition, again.get().write.order().lsn(), key);
                 return writes;
             }
         }
@@ -134,14 +130,16 @@ public final class TopicKeys {
      *
      * @param partition the one that got a record of the key with that entry
      */
-    void requireNoneForgotten(KnownTopic topic, int partition, long lsn, ByteBuffer key, String advice)
+    public void requireNoneForgotten(KnownTopic topic, int partition, long lsn, ByteBuffer key)
             throws ServiceException {
         for (int number = 0; !topic.state().declared() && number < topic.partitions(); number++) {
             LogInfo other = partition(topic, number);
             if (number != partition && mayHaveForgottenSince(other, lsn - 1) && possibleEnd(topic, other, key) > 0) {
                 throw ServiceException.refused(
                         "log '" + other.name() + "' has removed records that may have replaced the key's record in '"
-                                + topic.partition(partition) + "'; " + advice);
+                                + topic.partition(partition)
+                                + "'; name one of the logs, or make them a topic with 'walnut log declare "
+                                + topic.name() + "'");
             }
         }
     }

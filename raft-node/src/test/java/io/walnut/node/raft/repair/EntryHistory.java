@@ -96,7 +96,7 @@ final class EntryHistory {
         committed.add(entry);
         switch (entry.command) {
             case Command.Append append -> append.items().forEach(item -> add(entry, item));
-            case Command.Trim(String _, long logId, long offset, boolean _) -> remove(entry, logId, 0, offset);
+            case Command.Trim trim -> remove(entry, trim.logId(), 0, trim.beforeOffset());
             case Command.Compact compact -> {
                 OffsetRanges gaps = compact.compaction().removed();
                 for (int i = 0; i < gaps.size(); i++) {

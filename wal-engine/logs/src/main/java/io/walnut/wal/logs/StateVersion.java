@@ -181,7 +181,7 @@ public final class StateVersion {
     /** The keys of a batch can apply to its topic while its writer epoch applies only to its partition. */
     public static final int PARTITION_FENCES = 6;
 
-    /** A log stores its {@link HistoryGaps}, and a trim tells whether the leader has searched the keys of its records. */
+    /** A log stores its {@link HistoryGaps}, and a removal tells when the leader has searched the keys of its records. */
     public static final int HISTORY_GAPS = 6;
 
     /** The first release that supports each version, from version 1 on. */

@@ -60,11 +60,17 @@ public sealed interface Command {
     /**
      * Removes the records below {@code beforeOffset}. It is not an error if they were already removed.
      *
-     * @param searched whether the older records of their keys in the other partitions have been marked; see {@link Supersede}
+     * @param searchedLsn the next LSN of the leader's state before it marked the older records of their keys in the other partitions, or 0.
+     *     See {@link Supersede}
+     * @param newestMs none of the records has a later stored time; 0 if that is unknown
      */
-    record Trim(String name, long logId, long beforeOffset, boolean searched) implements Command {
+    record Trim(String name, long logId, long beforeOffset, long searchedLsn, long newestMs) implements Command {
         public Trim(String name, long logId, long beforeOffset) {
-            this(name, logId, beforeOffset, false);
+            this(name, logId, beforeOffset, 0, 0);
+        }
+
+        boolean isPlain() {
+            return searchedLsn == 0 && newestMs == 0;
         }
     }
 
@@ -383,8 +389,12 @@ public sealed interface Command {
         }
     }
 
-    /** Does what {@link Expire} does, with the offsets that the creator of the command has looked up for age and bytes. */
-    record Retain(long timestampMs, List<Due> logs) implements Command {
+    /**
+     * Does what {@link Expire} does, with the offsets that the creator of the command has looked up for age and bytes.
+     *
+     * @param searchedLsn as in {@link Trim}, for the logs that have an exact offset
+     */
+    record Retain(long timestampMs, List<Due> logs, long searchedLsn) implements Command {
         /** Length of a log in the command. */
         public static final int DUE_BYTES = 5 * Long.BYTES;
 
@@ -392,6 +402,7 @@ public sealed interface Command {
          * The retention work that is due in one log. The offset is ignored unless the settings of the log still lead to the same limits.
          *
          * @param cutoffMs the stored time below which batches are too old, or 0 if their age has no limit
+         * @param maxBytes the limit on bytes. From {@link StateVersion#HISTORY_GAPS} on, it is 0 if the age alone has decided the offset
          * @param exactOffset {@link #ANY_OFFSET}, or the only offset to which the log may be trimmed. The logs that have one are trimmed
          *     together, or not at all if the settings of one of them do not require that much
          */
@@ -403,6 +414,10 @@ public sealed interface Command {
             public Due exactly(long offset) {
                 return new Due(logId, beforeOffset, cutoffMs, maxBytes, offset);
             }
+        }
+
+        public Retain(long timestampMs, List<Due> logs) {
+            this(timestampMs, logs, 0);
         }
 
         boolean hasExactOffsets() {
@@ -525,8 +540,16 @@ public sealed interface Command {
         }
     }
 
-    /** Trims each partition of a topic to its offset, after a search of their keys. Rejected if one of the offsets is beyond the end. */
-    record TrimSeries(LogSeries series, List<Long> offsets) implements Command {
+    /**
+     * Trims each partition of a topic to its offset. Rejected if one of the offsets is beyond the end.
+     *
+     * @param searchedLsn as in {@link Trim}
+     */
+    record TrimSeries(LogSeries series, List<Long> offsets, long searchedLsn) implements Command {
+        public TrimSeries(LogSeries series, List<Long> offsets) {
+            this(series, offsets, 0);
+        }
+
         public TrimSeries {
             offsets = oneForEach(series, offsets);
         }
@@ -544,8 +567,13 @@ public sealed interface Command {
      * Deletes a log, or all logs of a series, so that {@link Undelete} can bring them back until a {@link Purge}.
      *
      * @param expectedEnd where a single log must end, or {@link #ANY_OFFSET}
+     * @param searchedLsn as in {@link Trim}
      */
-    record SoftDelete(long timestampMs, LogSeries series, long expectedEnd) implements Command {}
+    record SoftDelete(long timestampMs, LogSeries series, long expectedEnd, long searchedLsn) implements Command {
+        public SoftDelete(long timestampMs, LogSeries series, long expectedEnd) {
+            this(timestampMs, series, expectedEnd, 0);
+        }
+    }
 
     /**
      * Brings back the log or the topic with an id, under a name that is free.
@@ -813,13 +841,16 @@ public sealed interface Command {
                         configure.timestampMs() == 0 ? StateVersion.SERIES : StateVersion.TIMED_SETTINGS);
             case DeclareTopic _, FenceTopic _, ConfigureTopicQueue _, MoveTopicCursor _ -> StateVersion.STORED_TOPICS;
             case Undelete undelete when undelete.timestampMs() != 0 -> StateVersion.RETURNED_LOCKS;
+            case Trim trim when !trim.isPlain() -> StateVersion.HISTORY_GAPS;
+            case TrimSeries trim when trim.searchedLsn() != 0 -> StateVersion.HISTORY_GAPS;
+            case Retain retain when retain.searchedLsn() != 0 -> StateVersion.HISTORY_GAPS;
+            case SoftDelete delete when delete.searchedLsn() != 0 -> StateVersion.HISTORY_GAPS;
             case SoftDelete _, Undelete _, Purge _ -> StateVersion.SOFT_DELETES;
             case Import _, ImportState _, ImportKeys _, FinishRestore _ -> StateVersion.WHOLE_RESTORES;
             case MarkBackup _ -> StateVersion.BACKUP_MARKS;
             case TrimSeries _, Supersede _ -> StateVersion.SUPERSEDED_VALUES;
             case Retain retain when retain.hasExactOffsets() -> StateVersion.SUPERSEDED_VALUES;
             case Compact compact when compact.forgottenEnd() > 0 -> StateVersion.KEY_VERSIONS;
-            case Trim trim when trim.searched() -> StateVersion.HISTORY_GAPS;
             case Redeliver _ -> StateVersion.REDELIVERIES;
             case AtomicAppend atomic
             when atomic.settlements().stream().anyMatch(Settlement::endsRedelivery) -> StateVersion.REDELIVERIES;

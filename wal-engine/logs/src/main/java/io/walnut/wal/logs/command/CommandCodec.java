@@ -71,9 +71,18 @@ final class CommandCodec {
                     put(target, create.settings());
                 });
             case Seal seal -> named(2, 8, seal.name(), target -> target.putLong(seal.logId()));
+            case Trim trim
+            when !trim.isPlain() ->
+                new FieldWriter(74)
+                        .i64(trim.logId())
+                        .i64(trim.beforeOffset())
+                        .text(trim.name())
+                        .i64(trim.searchedLsn())
+                        .i64(trim.newestMs())
+                        .finish();
             case Trim trim ->
                 named(
-                        trim.searched() ? 74 : 3,
+                        3,
                         8 + 8,
                         trim.name(),
                         target -> target.putLong(trim.logId()).putLong(trim.beforeOffset()));
@@ -159,8 +168,12 @@ final class CommandCodec {
                         .text(move.cursor())
                         .finish();
             }
-            case Command.TrimSeries(LogSeries series, List<Long> offsets) ->
-                new FieldWriter(59).series(series).ids(offsets).finish();
+            case Command.TrimSeries(LogSeries series, List<Long> offsets, long searchedLsn) ->
+                searched(
+                        new FieldWriter(searchedLsn == 0 ? 59 : 75)
+                                .series(series)
+                                .ids(offsets),
+                        searchedLsn);
             case Command.Supersede(long logId, OffsetRanges offsets, long trimmedId, long trimOffset) ->
                 new FieldWriter(60)
                         .i64(logId)
@@ -168,12 +181,13 @@ final class CommandCodec {
                         .i64(trimmedId)
                         .i64(trimOffset)
                         .finish();
-            case Command.SoftDelete(long timestampMs, LogSeries series, long expectedEnd) ->
-                new FieldWriter(61)
-                        .i64(timestampMs)
-                        .series(series)
-                        .i64(expectedEnd)
-                        .finish();
+            case Command.SoftDelete(long timestampMs, LogSeries series, long expectedEnd, long searchedLsn) ->
+                searched(
+                        new FieldWriter(searchedLsn == 0 ? 61 : 77)
+                                .i64(timestampMs)
+                                .series(series)
+                                .i64(expectedEnd),
+                        searchedLsn);
             case Command.Undelete(
                     long id,
                     String name,
@@ -353,8 +367,8 @@ final class CommandCodec {
     }
 
     private static ByteBuffer retain(Command.Retain retain) {
-        boolean exact = retain.hasExactOffsets();
-        FieldWriter fields = new FieldWriter(exact ? 58 : 20)
+        boolean exact = retain.hasExactOffsets() || retain.searchedLsn() != 0;
+        FieldWriter fields = new FieldWriter(retain.searchedLsn() != 0 ? 76 : exact ? 58 : 20)
                 .i64(retain.timestampMs())
                 .i32(retain.logs().size());
         for (Command.Retain.Due due : retain.logs()) {
@@ -363,7 +377,11 @@ final class CommandCodec {
                 fields.i64(due.exactOffset());
             }
         }
-        return fields.finish();
+        return searched(fields, retain.searchedLsn());
+    }
+
+    private static ByteBuffer searched(FieldWriter fields, long searchedLsn) {
+        return (searchedLsn == 0 ? fields : fields.i64(searchedLsn)).finish();
     }
 
     private static ByteBuffer importOf(Command.Import batches) {

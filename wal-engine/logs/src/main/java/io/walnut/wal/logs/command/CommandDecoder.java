@@ -71,9 +71,9 @@ final class CommandDecoder {
         return switch (kind) {
             case 1 -> new Create(first, bytes.string());
             case 2 -> new Seal(bytes.string(), first);
-            case 3, 74 -> {
+            case 3 -> {
                 long beforeOffset = bytes.i64();
-                yield new Trim(bytes.string(), first, beforeOffset, kind == 74);
+                yield new Trim(bytes.string(), first, beforeOffset);
             }
             case 4 -> new Delete(bytes.string(), first);
             case 5 -> new Append(first, items(bytes, ItemPrefix.NONE, 1), false);
@@ -250,17 +250,36 @@ final class CommandDecoder {
                         positive("the time", bytes.i64()),
                         flag(bytes));
             case 71 -> new Command.Redeliver(first, bytes.string(), offsetsByLog(bytes), move(bytes));
+            case 74 -> {
+                long beforeOffset = bytes.i64();
+                var trim = new Trim(bytes.string(), first, beforeOffset, bytes.i64(), bytes.i64());
+                if (trim.isPlain()) {
+                    throw new MalformedException("trim command: kind 74 without an LSN or a time, expected kind 3");
+                }
+                yield trim;
+            }
+            case 75 -> new Command.TrimSeries(series(first, bytes, 1), ids(bytes), searchedLsn(bytes));
+            case 76 -> new Command.Retain(first, dueLogs(bytes, true), searchedLsn(bytes));
+            case 77 -> new Command.SoftDelete(first, series(bytes.i64(), bytes, 0), bytes.i64(), searchedLsn(bytes));
             default -> throw new NewerCommandException("command: kind " + kind + " is unknown");
         };
     }
 
-    private static Command retain(long timestampMs, Bytes bytes, boolean exact) throws MalformedException {
+    private static long searchedLsn(Bytes bytes) throws MalformedException {
+        return positive("the LSN of the search", bytes.i64());
+    }
+
+    private static List<Command.Retain.Due> dueLogs(Bytes bytes, boolean exact) throws MalformedException {
         var logs = new ArrayList<Command.Retain.Due>();
         for (long left = Integer.toUnsignedLong(bytes.i32()); left > 0; left--) {
             logs.add(new Command.Retain.Due(
                     bytes.i64(), bytes.i64(), bytes.i64(), bytes.i64(), exact ? bytes.i64() : Command.ANY_OFFSET));
         }
-        var retain = new Command.Retain(timestampMs, logs);
+        return logs;
+    }
+
+    private static Command retain(long timestampMs, Bytes bytes, boolean exact) throws MalformedException {
+        var retain = new Command.Retain(timestampMs, dueLogs(bytes, exact));
         if (exact && !retain.hasExactOffsets()) {
             throw new MalformedException("retain command: kind 58 without an exact offset, expected kind 20");
         }

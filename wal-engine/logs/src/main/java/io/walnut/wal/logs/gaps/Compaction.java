@@ -30,9 +30,9 @@ public record Compaction(OffsetRanges removed, long cleanOffset, long timestampM
         return new Compaction(removed, cleanOffset, timestampMs, expiresMs, others);
     }
 
-    /** Returns the offset after the last record that a compaction may have removed, or 0. Aborted transactions alone do not count. */
+    /** Returns the offset after the last record that is gone, or 0. */
     public long removedEnd() {
-        return timestampMs == 0 ? 0 : removed.previous(Long.MAX_VALUE) + 1;
+        return removed.previous(Long.MAX_VALUE) + 1;
     }
 
     /** Returns the result of this compaction and a later one together. */

@@ -94,8 +94,7 @@ final class TaggedFields {
                                     73,
                                     log -> !log.historyGaps().equals(HistoryGaps.NONE),
                                     (out, log) -> writeHistoryGaps(out, log.historyGaps()),
-                                    (in, log) -> log.setHistoryGaps(
-                                            new HistoryGaps(in.varint(), in.varint(), in.varint(), in.varint())))))
+                                    TaggedFields::readHistoryGaps)))
             .sorted(Comparator.comparingInt(Field::tag))
             .toList();
 
@@ -178,8 +177,20 @@ final class TaggedFields {
     private static void writeHistoryGaps(DataOutputStream out, HistoryGaps gaps) throws IOException {
         putVarint(out, gaps.removedMs());
         putVarint(out, gaps.compactedMs());
-        putVarint(out, gaps.deletedMs());
         putVarint(out, gaps.compactionEndLsn());
+        putVarint(out, gaps.predatesHomes() ? 1 : 0);
+        putVarint(out, gaps.topic().deletedMs());
+        putVarint(out, gaps.topic().deletedId());
+        putVarint(out, gaps.topic().switchLsn());
+    }
+
+    private static void readHistoryGaps(ImageInput in, LogState log) throws IOException, MalformedException {
+        log.setHistoryGaps(new HistoryGaps(
+                in.varint(),
+                in.varint(),
+                in.varint(),
+                in.varint() != 0,
+                new HistoryGaps.OfTopic(in.varint(), in.varint(), in.varint())));
     }
 
     private static void writeOrigin(DataOutputStream out, LogState log) throws IOException {

@@ -27,7 +27,7 @@ record DeleteCommands(
     Result deleteAlone(LogState log) {
         return topicCommands.refuseDeletion(log).orElseGet(() -> {
             keyState.formerNames.add(log, topicTable.isReachedByCommonName(log));
-            topicCommands.leave(log, false);
+            topicCommands.leave(log, 0);
             listeners.announce(NameChange.Kind.DELETED_FOR_GOOD, log.name(), 0);
             return delete(log);
         });
@@ -70,7 +70,7 @@ record DeleteCommands(
                         "log '" + first.name()
                                 + "' has got records while its deletion was prepared, so stop its writers");
             }
-            topicCommands.leave(first, delete.expectedEnd() != Command.ANY_OFFSET);
+            topicCommands.leave(first, delete.searchedLsn());
         }
         var deletion = new Deletion(nowMs, first.id, partitions, inTopic);
         for (LogState log : all) {

@@ -1,10 +1,12 @@
 package io.walnut.wal.logs.machine;
 
 import io.walnut.wal.logs.HistoryGaps;
+import io.walnut.wal.logs.HistoryGaps.OfTopic;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.StateVersion;
 import io.walnut.wal.logs.state.LogState;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -12,101 +14,171 @@ import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Keeps the {@link HistoryGaps} of each log in step with the commands. Each method is called before its command takes effect. Used by the
- * applying thread.
- *
- * <p>The leader searches the keys of a removal before it submits it, and another command can get between the two. A change that would have
- * altered the search therefore counts as a loss of all records so far, even if none has been removed yet.
- */
+/** Keeps the {@link HistoryGaps} of each log in step with the commands. Used by the applying thread. */
 record HistoryGapUpdates(AppliedPosition applied, StateClock clock, Catalog catalog, TopicTable topicTable) {
-    /**
-     * Called for a trim that no search has preceded. Outside of a topic it is not stored, until the log's keys are indexed or it is declared a
-     * partition.
-     *
-     * @param newestMs no record that the trim removes is newer
-     */
-    void trimming(LogState log, long newestMs) {
-        LogState first = declaredFirstOf(log);
-        boolean matters = first == null
-                ? log.historyGaps().removedMs() > 0
-                : first.topic().partitions() > 1 || !log.policy().findsKeys();
-        if (matters) {
-            update(log, gaps -> gaps.removedUpTo(Math.min(newestMs, log.lastTimestampMs())));
-        }
+    /** What the leader has marked in the other partitions before a removal. */
+    private enum Marks {
+        NONE,
+        VALUES,
+        ALL
     }
 
-    /** @param logs one log, or all of a series */
-    void configuring(List<LogState> logs, Map<LogPolicy.Setting, Long> changes) {
-        List<LogState> switching = logs.stream()
-                .filter(log -> {
-                    LogPolicy after = log.policy().with(changes);
-                    return log.policy().findsKeys() != after.findsKeys()
-                            || log.policy().keepsHistory() != after.keepsHistory();
-                })
-                .toList();
-        for (LogState log : switching) {
-            if (log.policy().compactByKey() && log.endOffset() > 0) {
-                update(log, gaps -> gaps.withCompactionEnd(applied.begunLsn()));
+    /** The removals of one command. It looks at the settings of each topic only once. */
+    final class Removals {
+        private final long searchedLsn;
+        private final Map<Long, Marks> byTopic = new HashMap<>();
+
+        private Removals(long searchedLsn) {
+            this.searchedLsn = searchedLsn;
+        }
+
+        /** @param newestMs no record that the trim removes is newer */
+        void trimming(LogState log, long newestMs) {
+            LogState first = firstOf(log);
+            if (first != null) {
+                note(log, byTopic.computeIfAbsent(first.id, _ -> marks(first, searchedLsn)), newestMs);
             }
         }
-        LogState first = switching.isEmpty() ? null : declaredFirstOf(switching.getFirst());
+    }
+
+    /** @param searchedLsn see {@code Command.Trim} */
+    Removals removals(long searchedLsn) {
+        return new Removals(searchedLsn);
+    }
+
+    /** @param forgets whether the compaction removes the newest record of a key */
+    void compacting(LogState log, boolean forgets) {
+        LogState first = firstOf(log);
+        if (first != null) {
+            note(
+                    log,
+                    forgets && marks(first, Long.MAX_VALUE) == Marks.NONE ? Marks.NONE : Marks.VALUES,
+                    Long.MAX_VALUE);
+        }
+    }
+
+    private void note(LogState log, Marks marks, long newestMs) {
+        if (marks == Marks.NONE) {
+            update(log, gaps -> gaps.removedUpTo(Math.min(newestMs, log.lastTimestampMs())));
+        } else if (marks == Marks.VALUES) {
+            update(log, gaps -> gaps.compactedUpTo(clock.lastTimestampMs()));
+        }
+    }
+
+    private Marks marks(LogState first, long searchedLsn) {
+        if (!first.topic().declared()
+                || searchedLsn <= first.historyGaps().topic().switchLsn()) {
+            return Marks.NONE;
+        }
+        List<LogPolicy> policies =
+                partitionsOf(first).stream().map(LogState::policy).toList();
+        if (policies.stream().allMatch(LogPolicy::keepsHistory)) {
+            return Marks.ALL;
+        }
+        return policies.stream().allMatch(LogPolicy::findsKeys) ? Marks.VALUES : Marks.NONE;
+    }
+
+    /** Called before a log and those behind it leave their topic. */
+    void deleting(LogState first, LogState log, long searchedLsn) {
+        if (firstOf(log) == null) {
+            return;
+        }
+        List<LogState> leaving = from(log, partitionsOf(first));
+        long newestMs = newestMs(leaving);
+        long unmarkedMs = marks(first, searchedLsn) == Marks.ALL
+                ? Math.min(newestMs, log.historyGaps().ownMs())
+                : newestMs;
+        if (newestMs > 0) {
+            long id = newestMs(leaving.subList(1, leaving.size())) > 0 ? OfTopic.SEVERAL : log.id;
+            updateTopic(first, topic -> topic.afterDeletion(id, unmarkedMs));
+        }
+    }
+
+    /**
+     * Called when a log has joined a topic. No removal during its absence has marked its records, and its own have marked none of the others.
+     *
+     * @param formerId its id, or that of its original if it is a restored copy
+     * @param alone whether it replaces a log, so that those behind it have been partitions before
+     * @param checked whether the command refuses a log that would leave a gap, unless the operator accepts that
+     */
+    void joined(LogState log, long formerId, boolean alone, boolean checked) {
+        LogState first = firstOf(log);
         if (first == null) {
-            switching.forEach(log -> switching(List.of(log), changes));
-        } else {
-            switching(partitionsOf(first), changes);
+            return;
+        }
+        updateTopic(first, topic -> topic.afterReturn(formerId));
+        List<LogState> partitions = partitionsOf(first);
+        long newestMs = newestMs(alone ? List.of(log) : from(log, partitions));
+        if (newestMs == 0
+                || (checked && first.topic().declared() && first.policy().findsKeys())) {
+            return;
+        }
+        updateTopic(first, topic -> topic.afterSwitch(applied.begunLsn()));
+        for (LogState each : partitions) {
+            if (each.startOffset() > 0 || hasBeenCompacted(each)) {
+                note(each, Marks.NONE, each.equals(log) ? Long.MAX_VALUE : newestMs);
+            }
+        }
+        if (first.historyGaps().topic().deletedId() != 0) {
+            updateTopic(first, topic -> topic.afterDeletion(OfTopic.SEVERAL, newestMs));
         }
     }
 
-    private void switching(List<LogState> partitions, Map<LogPolicy.Setting, Long> changes) {
-        if (partitions.stream().noneMatch(log -> log.policy().findsKeys())) {
-            partitions.stream()
-                    .filter(log -> isCompacted(log)
-                            || (log.startOffset() > 0 && log.historyGaps().removedMs() == 0))
-                    .forEach(this::assumeRemovals);
-        } else if (!partitions.stream()
-                .allMatch(log ->
-                        log.policy().findsKeys() && log.policy().with(changes).findsKeys())) {
-            partitions.forEach(this::assumeRemovals);
-        } else if (!keepHistories(partitions)) {
-            partitions.stream()
-                    .filter(log -> log.endOffset() > 0)
-                    .forEach(log -> update(log, gaps -> gaps.compactedUpTo(clock.lastTimestampMs())));
+    /** Called before the settings of a log change. */
+    void configuring(LogState log, Map<LogPolicy.Setting, Long> changes) {
+        LogPolicy before = log.policy();
+        LogPolicy after = before.with(changes);
+        if (before.compactByKey() && !after.compactByKey() && log.endOffset() > 0) {
+            update(log, gaps -> gaps.withCompactionEnd(applied.begunLsn()));
+        }
+        if (before.findsKeys() != after.findsKeys() || before.keepsHistory() != after.keepsHistory()) {
+            outdateSearches(log);
         }
     }
 
-    /** Called when numbered logs become a topic, or the reverse. */
-    void declaring(List<LogState> partitions, boolean declared) {
-        partitions.stream()
-                .filter(log -> !declared || log.startOffset() > 0 || isCompacted(log))
-                .forEach(this::assumeRemovals);
-    }
-
-    /** Called when the last partition leaves its topic. */
-    void deleting(LogState first, LogState partition, boolean searched) {
-        if (first.topic().declared()) {
-            long newestMs = searched && keepHistories(partitionsOf(first))
-                    ? Math.min(partition.historyGaps().ownMs(), partition.lastTimestampMs())
-                    : partition.lastTimestampMs();
-            update(first, gaps -> gaps.deletedUpTo(newestMs));
+    /** Called for a change to the topic of a log that the search for a removal has not seen, if it has begun already. */
+    void outdateSearches(LogState log) {
+        LogState first = firstOf(log);
+        if (first != null) {
+            updateTopic(first, topic -> topic.afterSwitch(applied.begunLsn()));
         }
     }
 
-    private void assumeRemovals(LogState log) {
-        update(log, gaps -> gaps.removedUpTo(log.lastTimestampMs()));
+    /** Called when the state begins to store the gaps. */
+    void switched() {
+        catalog.byId.storedInOrder(0).forEachRemaining(log -> update(log, _ -> assumed(log, clock.lastTimestampMs())));
     }
 
-    private static boolean isCompacted(LogState log) {
-        return log.compaction().removedEnd() > 0;
+    /**
+     * Returns the gaps of a log of an earlier state. If it keeps its history, its removals count as searched, because programs read that
+     * history.
+     */
+    static HistoryGaps assumed(LogState log, long nowMs) {
+        if (LogName.partitionNumber(log.name()) < 0 || log.endOffset() == 0) {
+            return HistoryGaps.NONE;
+        }
+        HistoryGaps gaps = log.policy().findsKeys() ? HistoryGaps.NONE.predatingHomes() : HistoryGaps.NONE;
+        boolean compacted = hasBeenCompacted(log);
+        if (log.policy().keepsHistory() || (log.startOffset() == 0 && !compacted)) {
+            return gaps;
+        }
+        return log.startOffset() == 0 && log.policy().compactByKey()
+                ? gaps.compactedUpTo(nowMs)
+                : gaps.removedUpTo(log.lastTimestampMs());
     }
 
-    private static boolean keepHistories(List<LogState> partitions) {
-        return partitions.stream().allMatch(log -> log.policy().keepsHistory());
+    /** Aborted transactions leave gaps too, but alone they do not count. */
+    private static boolean hasBeenCompacted(LogState log) {
+        return log.compaction().removedEnd() > 0
+                && (log.policy().compactByKey()
+                        || log.historyGaps().compactionEndLsn() > 0
+                        || log.compaction().timestampMs() > 0);
     }
 
-    private @Nullable LogState declaredFirstOf(LogState log) {
-        LogState first = topicTable.firstOf(log);
-        return first != null && first.topic().declared() ? first : null;
+    /** Returns partition 0 if a log has other partitions beside it, and the state stores gaps. */
+    private @Nullable LogState firstOf(LogState log) {
+        LogState first = applied.version() < StateVersion.HISTORY_GAPS ? null : topicTable.firstOf(log);
+        return first != null && first.topic().partitions() > 1 ? first : null;
     }
 
     private List<LogState> partitionsOf(LogState first) {
@@ -115,6 +187,18 @@ record HistoryGapUpdates(AppliedPosition applied, StateClock clock, Catalog cata
                 .mapToObj(number -> catalog.log(topic + "/" + number))
                 .filter(Objects::nonNull)
                 .toList();
+    }
+
+    private static List<LogState> from(LogState log, List<LogState> partitions) {
+        return partitions.stream().dropWhile(each -> !each.equals(log)).toList();
+    }
+
+    private static long newestMs(List<LogState> logs) {
+        return logs.stream().mapToLong(LogState::lastTimestampMs).max().orElse(0);
+    }
+
+    private void updateTopic(LogState first, UnaryOperator<OfTopic> change) {
+        update(first, gaps -> gaps.withTopic(change.apply(gaps.topic())));
     }
 
     private void update(LogState log, UnaryOperator<HistoryGaps> change) {

@@ -66,7 +66,7 @@ public final class Keys {
     /** Returns the latest of the times in a log's {@link #historyGaps}, as users see it. */
     public long historyGapsEndMs(long logId) {
         HistoryGaps gaps = historyGaps(logId);
-        return clock.rewinds().visible(Math.max(gaps.ownMs(), gaps.deletedMs()));
+        return clock.rewinds().visible(Math.max(gaps.ownMs(), gaps.topic().deletedMs()));
     }
 
     /** Returns the offset below which a client may know records of this log or topic name from a log that is no longer kept under it. */

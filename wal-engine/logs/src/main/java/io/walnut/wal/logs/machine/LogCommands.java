@@ -8,7 +8,6 @@ import io.walnut.wal.logs.command.Command;
 import io.walnut.wal.logs.command.Command.Configure;
 import io.walnut.wal.logs.state.CursorState;
 import io.walnut.wal.logs.state.LogState;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
@@ -49,7 +48,7 @@ record LogCommands(
                 configure.name(),
                 configure.logId(),
                 log -> Results.conflict(log, configure.changes()).orElseGet(() -> {
-                    keyState.historyGaps.configuring(List.of(log), configure.changes());
+                    keyState.historyGaps.configuring(log, configure.changes());
                     keyState.metadata.configure(log, configure.changes());
                     return Results.done(log);
                 }));

@@ -51,6 +51,10 @@ public record LogExport(LogStateMachine state, boolean sameCluster) {
         var copy = new LogState(source.id, LogsByName.bytes(source.name()), 0);
         copy.restore(source.startOffset(), source.endOffset(), 0);
         copy.adopt(source, state.clock.rewinds()::visible, KeyMetadata.UNKNOWN_LSN + 1);
+        if (!state.supports(StateVersion.HISTORY_GAPS)) {
+            copy.setHistoryGaps(HistoryGapUpdates.assumed(source, state.clock.lastTimestampMs())
+                    .copied(state.clock.rewinds()::visible, 0));
+        }
         copy.setKeyScopes(source.keyScopes().isEmpty() ? List.of(source.id) : source.keyScopes());
         // The copy may get a former name, now or later, and does not know that it had one. See ReturnedLogs.
         boolean wasRenamed = !source.originalName().isEmpty();

@@ -240,8 +240,7 @@ public final class LogStateMachine {
                         log.seal();
                         return Results.done(log);
                     });
-                case Trim(String name, long logId, long beforeOffset, boolean searched) ->
-                    catalog.withLog(name, logId, log -> trims.trim(log, beforeOffset, searched));
+                case Trim trim -> catalog.withLog(trim.name(), trim.logId(), log -> trims.trim(log, trim));
                 case Delete(String name, long logId) -> catalog.withLog(name, logId, deletes::deleteAlone);
                 case Alter(String name, long logId, LogSettings settings) ->
                     catalog.withLog(name, logId, log -> {
@@ -378,6 +377,7 @@ public final class LogStateMachine {
             removedCursors.switched();
             restores.storeOrigins();
             keyState.metadata.switched();
+            keyState.historyGaps.switched();
         }
         return Result.applied();
     }

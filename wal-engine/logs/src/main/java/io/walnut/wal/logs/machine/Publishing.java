@@ -91,8 +91,11 @@ record Publishing(
      * Publishes the logs under a name, which {@link #refuse} must have accepted. The logs must not be registered under any name.
      *
      * @param formerName the name under which clients have known the first log
+     * @param formerId its id at that time
+     * @param isUndelete false for a restore
      */
-    void publish(List<LogState> logs, String formerName, String name, int partitions) {
+    void publish(
+            List<LogState> logs, String formerName, long formerId, String name, int partitions, boolean isUndelete) {
         var series = new LogSeries(name, Command.ANY_LOG, partitions);
         returned.returned(logs, formerName, series.logName(0));
         List<LogState> replaced = inTheWay(series);
@@ -100,6 +103,8 @@ record Publishing(
         TopicState topic = first.topic();
         if (partitions == 0 && !replaced.isEmpty()) {
             topic = replaced.getFirst().topic();
+            first.setHistoryGaps(first.historyGaps()
+                    .withTopic(replaced.getFirst().historyGaps().topic()));
             topicCommands.raise(first, topicCommands.epochForReplacing(replaced.getFirst()));
         } else if (partitions == 0
                 && (LogName.partitionNumber(name) != 0 || catalog.log(LogName.parent(name) + "/1") != null)) {
@@ -115,6 +120,7 @@ record Publishing(
         first.setTopic(topic);
         if (partitions == 0) {
             topicCommands.join(first, !replaced.isEmpty());
+            keyState.historyGaps.joined(first, formerId, !replaced.isEmpty(), isUndelete);
         } else {
             logs.reversed()
                     .forEach(catalog.byName::put); // a concurrent reader that finds the first log finds all of them

@@ -120,7 +120,8 @@ record RestoreCommands(
                         log.setKeyScopes(Stream.concat(log.keyScopes().stream(), Stream.of(logs.getFirst().id))
                                 .toList());
                     }
-                    publishing.publish(logs, sources.getFirst().name(), finish.name(), partitions);
+                    publishing.publish(
+                            logs, sources.getFirst().name(), sources.getFirst().id, finish.name(), partitions, false);
                     keys.assumeLostPartitions(logs.getFirst());
                     return Results.done(logs.getFirst());
                 });

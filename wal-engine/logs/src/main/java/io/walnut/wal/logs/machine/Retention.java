@@ -9,6 +9,7 @@ import io.walnut.wal.logs.command.Command.Expire;
 import io.walnut.wal.logs.command.Command.Retain;
 import io.walnut.wal.logs.command.Command.Seal;
 import io.walnut.wal.logs.command.Command.Trim;
+import io.walnut.wal.logs.index.LogBatches;
 import io.walnut.wal.logs.state.LogState;
 import io.walnut.wal.logs.state.LogsById;
 import java.io.UncheckedIOException;
@@ -56,14 +57,7 @@ public final class Retention {
         for (long id : schedules.retention.search(nowMs, times, log -> log.retentionDueMs(times))) {
             Retain.Due found;
             try {
-                found = index.read(
-                                id,
-                                log -> new Retain.Due(
-                                        id,
-                                        log.offsetWithinLimits(nowMs, times, skipsGaps(applied.version())),
-                                        cutoffMs(log.settings(), nowMs, times),
-                                        log.settings().maxBytes()))
-                        .orElse(null);
+                found = index.read(id, log -> due(id, log, nowMs, times)).orElse(null);
             } catch (UncheckedIOException e) {
                 found = new Retain.Due(id, 0, 0, 0); // the maintenance reports the file, and the other logs go on
             }
@@ -73,6 +67,17 @@ public final class Retention {
             }
         }
         return due;
+    }
+
+    private Retain.Due due(long id, LogBatches log, long nowMs, Rewinds times) {
+        long offset = log.offsetWithinLimits(nowMs, times, skipsGaps(applied.version()));
+        long cutoffMs = cutoffMs(log.settings(), nowMs, times);
+        long maxBytes = log.settings().maxBytes();
+        boolean byAge = applied.version() >= StateVersion.HISTORY_GAPS
+                && maxBytes > 0
+                && cutoffMs > 0
+                && log.offsetAt(cutoffMs) >= offset;
+        return new Retain.Due(id, offset, cutoffMs, byAge ? 0 : maxBytes);
     }
 
     private boolean isDue(LogState log, Retain.Due due) {

@@ -110,7 +110,7 @@ record SeriesCommands(
                     return conflict.get();
                 }
             }
-            keyState.historyGaps.configuring(logs, configure.changes());
+            logs.forEach(log -> keyState.historyGaps.configuring(log, configure.changes()));
             logs.forEach(log -> keyState.metadata.configure(forChange(log), configure.changes()));
             if (configure.series().count() > 0 && topicTable.areStored()) {
                 topicCommands.store(logs.getFirst(), logs.getFirst().topic().withSettings(configure.changes()));
@@ -129,11 +129,12 @@ record SeriesCommands(
             for (int number = 0; number < offsets.size(); number++) {
                 LogState log = logs.get(number);
                 if (offsets.get(number) > log.endOffset()) {
-                    return trims.trim(log, offsets.get(number), true);
+                    return TrimCommands.beyondEnd(log, offsets.get(number));
                 }
             }
+            HistoryGapUpdates.Removals removals = keyState.historyGaps.removals(trim.searchedLsn());
             for (int number = 0; number < offsets.size(); number++) {
-                Result _ = trims.trim(forChange(logs.get(number)), offsets.get(number), true);
+                trims.trimBefore(forChange(logs.get(number)), offsets.get(number), removals, Long.MAX_VALUE);
             }
             return Results.done(logs.getFirst());
         });

@@ -291,6 +291,9 @@ record TopicCommands(
             store(first, first.topic().withPartitions(count));
             partitionsChanged(first);
         }
+        if (count > LogName.partitionNumber(log.name()) + 1) {
+            keyState.historyGaps.joined(log, log.id, false, true);
+        }
     }
 
     private void partitionsChanged(LogState first) {
@@ -493,9 +496,9 @@ record TopicCommands(
     /**
      * Shrinks the topic to the partitions below a log that is about to be deleted on its own.
      *
-     * @param searched whether the leader has marked the older records of its keys
+     * @param searchedLsn see {@link Command.Trim}
      */
-    void leave(LogState log, boolean searched) {
+    void leave(LogState log, long searchedLsn) {
         LogState first = topicTable.firstOf(log);
         if (first != null && topicTable.isReachedByCommonName(log)) {
             for (int number = LogName.partitionNumber(log.name()) + 1;
@@ -506,7 +509,7 @@ record TopicCommands(
             }
         }
         if (first != null && !first.equals(log)) {
-            keyState.historyGaps.deleting(first, log, searched);
+            keyState.historyGaps.deleting(first, log, searchedLsn);
             marksReached(log, log.pendingMarks());
             partitionsChanged(first); // first, so that the log has its place among the others if it is undeleted
             store(first, first.topic().withPartitions(LogName.partitionNumber(log.name())));
@@ -542,7 +545,7 @@ record TopicCommands(
     Result declare(List<LogState> partitions, boolean declared) {
         LogState first = partitions.getFirst();
         if (declared != first.topic().declared()) {
-            keyState.historyGaps.declaring(partitions, declared);
+            keyState.historyGaps.outdateSearches(first);
             store(first, withCommonQueues(partitions));
             keyState.metadata.endVersions(first);
             store(

@@ -23,18 +23,26 @@ record TrimCommands(
         KeyState keyState,
         TopicCommands topicCommands,
         ArchiveIndex archive) {
-    Result trim(LogState log, long beforeOffset, boolean searched) {
-        if (beforeOffset < 0 || beforeOffset > log.info().endOffset()) {
-            return Results.beyondEnd("cannot trim log '" + log.name() + "' before offset " + beforeOffset, log);
+    Result trim(LogState log, Command.Trim trim) {
+        if (trim.beforeOffset() < 0 || trim.beforeOffset() > log.info().endOffset()) {
+            return beyondEnd(log, trim.beforeOffset());
         }
-        trimBefore(log, beforeOffset, searched ? 0 : log.lastTimestampMs());
+        trimBefore(
+                log,
+                trim.beforeOffset(),
+                keyState.historyGaps.removals(trim.searchedLsn()),
+                trim.newestMs() > 0 ? trim.newestMs() : Long.MAX_VALUE);
         return Results.done(log);
     }
 
-    /** @param unsearchedMs no record that goes without a search of its key is newer; 0 after a search */
-    private void trimBefore(LogState log, long offset, long unsearchedMs) {
+    static Result beyondEnd(LogState log, long beforeOffset) {
+        return Results.beyondEnd("cannot trim log '" + log.name() + "' before offset " + beforeOffset, log);
+    }
+
+    /** @param newestMs none of the removed records has a later stored time */
+    void trimBefore(LogState log, long offset, HistoryGapUpdates.Removals removals, long newestMs) {
         if (offset > log.startOffset()) {
-            keyState.historyGaps.trimming(log, unsearchedMs);
+            removals.trimming(log, newestMs);
             keyState.metadata.forgetting(log, 0);
         }
         removeBefore(log, offset);
@@ -58,8 +66,9 @@ record TrimCommands(
                         ? log.batches(index.files())
                                 .offsetWithinLimits(nowMs, clock.rewinds(), Retention.skipsGaps(applied.version()))
                         : 0;
-                long due = log.dueOffset(withinLimits, Retention.skipsGaps(applied.version()));
-                expire(log, nowMs, due, log.lastTimestampMs());
+                long offset = log.dueOffset(withinLimits, Retention.skipsGaps(applied.version()));
+                trimBefore(log, offset, keyState.historyGaps.removals(0), Long.MAX_VALUE);
+                sealIfIdle(log, nowMs);
             }
         }
         return Result.applied();
@@ -72,13 +81,16 @@ record TrimCommands(
             LogState log = due.exactOffset() == Command.ANY_OFFSET ? null : byId.get(due.logId());
             return log == null || dueOffset(log, due, nowMs) >= due.exactOffset();
         });
+        HistoryGapUpdates.Removals searched = keyState.historyGaps.removals(retain.searchedLsn());
+        HistoryGapUpdates.Removals unsearched = keyState.historyGaps.removals(0);
         for (Retain.Due due : retain.logs()) {
             LogState log = byId.forChange(due.logId());
-            if (log != null && due.exactOffset() == Command.ANY_OFFSET) {
-                boolean byAge = due.maxBytes() == 0 && log.settings().maxRecords() == 0;
-                expire(log, nowMs, dueOffset(log, due, nowMs), byAge ? due.cutoffMs() - 1 : log.lastTimestampMs());
-            } else if (log != null) {
-                expire(log, nowMs, exactOnesHold ? due.exactOffset() : 0, 0);
+            if (log != null) {
+                boolean isExact = due.exactOffset() != Command.ANY_OFFSET;
+                long offset = !isExact ? dueOffset(log, due, nowMs) : exactOnesHold ? due.exactOffset() : 0;
+                boolean byAge = due.maxBytes() == 0 && offset <= due.beforeOffset();
+                trimBefore(log, offset, isExact ? searched : unsearched, byAge ? due.cutoffMs() - 1 : Long.MAX_VALUE);
+                sealIfIdle(log, nowMs);
             }
         }
         return Result.applied();
@@ -86,12 +98,12 @@ record TrimCommands(
 
     private long dueOffset(LogState log, Retain.Due due, long nowMs) {
         boolean holds = due.cutoffMs() == Retention.cutoffMs(log.settings(), nowMs, clock.rewinds())
-                && due.maxBytes() == log.settings().maxBytes();
+                && (due.maxBytes() == log.settings().maxBytes()
+                        || (due.maxBytes() == 0 && applied.version() >= StateVersion.HISTORY_GAPS));
         return log.dueOffset(holds ? due.beforeOffset() : 0, Retention.skipsGaps(applied.version()));
     }
 
-    private void expire(LogState log, long nowMs, long beforeOffset, long unsearchedMs) {
-        trimBefore(log, beforeOffset, unsearchedMs);
+    private void sealIfIdle(LogState log, long nowMs) {
         if (log.dueToBeSealed(nowMs, clock.rewinds())) {
             log.seal();
         }
@@ -111,6 +123,9 @@ record TrimCommands(
         }
         if (compact.forgottenEnd() > 0) {
             keyState.metadata.forgetting(log, compact.forgottenEnd());
+        }
+        if (compact.compaction().removed().size() > 0) {
+            keyState.historyGaps.compacting(log, compact.forgottenEnd() > 0);
         }
         index.afterRemoval(log, log.compact(compact.compaction(), index::dropped));
         return Results.done(log);

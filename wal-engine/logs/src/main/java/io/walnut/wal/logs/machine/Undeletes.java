@@ -62,7 +62,8 @@ record Undeletes(
                     if (deletion.partitions() > 0) {
                         all.getFirst().setTopic(all.getFirst().topic().withSettings(changes));
                     }
-                    publishing.publish(all, all.getFirst().name(), undelete.name(), deletion.partitions());
+                    publishing.publish(
+                            all, all.getFirst().name(), first.id, undelete.name(), deletion.partitions(), true);
                     listeners.announce(NameChange.Kind.UNDELETED, undelete.name(), deletion.partitions());
                     return Results.done(all.getFirst());
                 });

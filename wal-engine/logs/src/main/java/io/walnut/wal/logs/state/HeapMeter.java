@@ -44,7 +44,7 @@ public final class HeapMeter {
     private static final int BOUNDARY_BYTES = 36;
     private static final int KEY_METADATA_BYTES = 80;
     private static final int SWITCH_BYTES = 20;
-    private static final int HISTORY_GAPS_BYTES = 48;
+    private static final int HISTORY_GAPS_BYTES = 88;
 
     private final LogsById byId;
     private Set<Long> changing = new HashSet<>();

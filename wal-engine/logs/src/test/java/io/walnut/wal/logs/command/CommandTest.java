@@ -149,7 +149,21 @@ public class CommandTest {
                     new Command.ImportKeys(List.of(new FirstAppend(new KeyHash(1, 2), 3, 4, 5, 6)))),
             Map.entry("0144" + SERIES_HEX + "010075 00", new Command.FinishRestore(SERIES, "u", false))));
 
-    private static final Command SEARCHED_TRIM = new Command.Trim("u", 1, 77, true);
+    private static final Command SEARCHED_TRIM = new Command.Trim("u", 1, 77, 9, 5);
+    private static final Command SEARCHED_TRIMS = new Command.TrimSeries(SERIES, List.of(3L, 4L), 9);
+    private static final Command SEARCHED_RETENTION =
+            new Command.Retain(5, List.of(new Command.Retain.Due(1, 2, 3, 4, 2)), 9);
+    private static final Command SEARCHED_DELETION = new Command.SoftDelete(5, SERIES, 6, 9);
+    private static final Map<String, Command> SEARCHED_REMOVALS = Map.of(
+            "014a 0100000000000000 4d00000000000000 010075 0900000000000000 0500000000000000",
+            SEARCHED_TRIM,
+            "014b" + SERIES_HEX + "02000000 0300000000000000 0400000000000000 0900000000000000",
+            SEARCHED_TRIMS,
+            "014c 0500000000000000 01000000 0100000000000000 0200000000000000 0300000000000000 0400000000000000 0200000000000000 0900000000000000",
+            SEARCHED_RETENTION,
+            "014d 0500000000000000" + SERIES_HEX + "0600000000000000 0900000000000000",
+            SEARCHED_DELETION);
+
     private static final Command TOPIC_LEASE = new Command.Lease(6, 300, "r", "w", 7, 5, true);
     private static final Command REDELIVER = new Command.Redeliver(
             6,
@@ -185,6 +199,9 @@ public class CommandTest {
             new Command.AtomicAppend(6, List.of(), List.of(new Command.CursorMove(1, "r", Command.ANY_OFFSET, 0, 0))),
             new Command.Lease(6, 300, "reader", "worker", 30_000, 5),
             SEARCHED_TRIM,
+            SEARCHED_TRIMS,
+            SEARCHED_RETENTION,
+            SEARCHED_DELETION,
             TOPIC_LEASE,
             REDELIVER,
             new Command.OpenProducer(300, 77, 5, false),
@@ -292,9 +309,11 @@ public class CommandTest {
     }
 
     @Test
-    void aSearchedTrimHasTheBytesOfTheFormatAndNeedsVersion6() {
-        assertThat(hex(SEARCHED_TRIM)).isEqualTo("014a" + "0100000000000000" + "4d00000000000000" + "010075");
-        assertThat(SEARCHED_TRIM.stateVersion()).isEqualTo(6);
+    void searchedRemovalsHaveTheBytesOfTheFormatAndNeedVersion6() {
+        SEARCHED_REMOVALS.forEach((bytes, command) -> {
+            assertThat(hex(command)).isEqualTo(bytes.replace(" ", ""));
+            assertThat(command.stateVersion()).isEqualTo(6);
+        });
     }
 
     @Test

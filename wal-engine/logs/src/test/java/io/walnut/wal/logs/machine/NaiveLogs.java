@@ -172,7 +172,7 @@ final class NaiveLogs {
                 create(timestampMs, name, settings);
             case Command.Seal(String name, long id) -> change(name, id, log -> log.sealed = true);
             case Command.Delete(String name, long id) -> change(name, id, logs::remove);
-            case Command.Trim(String name, long id, long before, boolean _) -> trim(name, id, before);
+            case Command.Trim(String name, long id, long before, long _, long _) -> trim(name, id, before);
             case Command.Alter(String name, long id, LogSettings settings) ->
                 change(name, id, log -> log.settings = settings);
             case Command.Fence(String name, long id, long epoch) -> fence(name, id, epoch);
@@ -237,7 +237,10 @@ final class NaiveLogs {
                     Command.SkipOffsets _,
                     Command.ExpireTransactions _ -> throw new IllegalArgumentException("not in this model: " + command);
             case Command.Expire(long timestampMs, List<Long> ids) -> expire(lsn, due(timestampMs, version < 3), ids);
-            case Command.Retain(long timestampMs, List<Command.Retain.Due> due) -> // the offsets are not taken on trust
+            case Command.Retain(
+                    long timestampMs,
+                    List<Command.Retain.Due> due,
+                    long _) -> // the offsets are not taken on trust
                 expire(
                         lsn,
                         due(timestampMs),

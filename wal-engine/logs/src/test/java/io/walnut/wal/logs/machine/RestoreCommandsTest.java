@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.walnut.wal.logs.HistoryGaps;
+import io.walnut.wal.logs.HistoryGaps.OfTopic;
 import io.walnut.wal.logs.JobRange;
 import io.walnut.wal.logs.KeyMetadata;
 import io.walnut.wal.logs.LogPolicy.Setting;
@@ -230,7 +231,7 @@ class RestoreCommandsTest {
     void anExportLeavesOutWhatAnOlderStateCannotDecode() throws Exception {
         LogStateMachine state = beforeTheLastStep();
         Objects.requireNonNull(state.byId.get(1)).setKeyMetadata(KeyMetadata.NONE.withSwitchAt(1));
-        Objects.requireNonNull(state.byId.get(1)).setHistoryGaps(new HistoryGaps(1, 2, 3, 4));
+        Objects.requireNonNull(state.byId.get(1)).setHistoryGaps(new HistoryGaps(1, 2, 3, true, new OfTopic(4, 5, 6)));
         var export = new LogExport(state);
 
         for (int version : List.of(StateVersion.WHOLE_RESTORES, StateVersion.KEY_VERSIONS)) {
@@ -240,7 +241,10 @@ class RestoreCommandsTest {
                     .isEqualTo(version < StateVersion.KEY_VERSIONS);
             assertThat(ImageReader.decode(export.stateOf(1, version, false, Map.of(), name -> name))
                             .historyGaps())
-                    .isEqualTo(version < StateVersion.HISTORY_GAPS ? HistoryGaps.NONE : new HistoryGaps(1, 2, 3, 2));
+                    .isEqualTo(
+                            version < StateVersion.HISTORY_GAPS
+                                    ? HistoryGaps.NONE
+                                    : new HistoryGaps(1, 2, 2, true, new OfTopic(4, OfTopic.SEVERAL, 0)));
         }
     }
 }
