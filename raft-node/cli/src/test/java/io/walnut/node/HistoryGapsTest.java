@@ -230,6 +230,41 @@ class HistoryGapsTest {
     }
 
     @Test
+    @Tag("state-5")
+    void aPartitionThatWasDeletedBeforeTheUpgradeIsNoSilentGap() {
+        topic.create(2, LogSettings.KEEP_ALL);
+        appendAcrossPartitions();
+        deleteForcibly("t/1");
+        apply(new Command.Upgrade(StateVersion.latest()));
+        topic.alter(INDEXED);
+        assertRefused();
+    }
+
+    @Test
+    void aSearchFromBeforeASwitchIsRepeated() {
+        topic.create(2, COMPACTED.withMinCompactionLag(Duration.ofDays(1)));
+        appendAcrossPartitions();
+        deleteForcibly("t/1");
+        undelete("t/1");
+        topic.alter(INDEXED);
+        walnut.trim("t/1", 1);
+        assertThat(values(history.all())).containsExactly("c");
+    }
+
+    @Test
+    void aSearchThatHasLeftOutAPartitionUncoversNoValueLater() {
+        topic.create(2, LogSettings.KEEP_ALL);
+        walnut.alter("t/1", INDEXED);
+        append("t/0", "old");
+        append("t/1", "new");
+        deleteForcibly("t/1");
+        undelete("t/1");
+        topic.alter(INDEXED);
+        walnut.trim("t/1", 1);
+        assertThat(topic.get(KEY)).isEmpty();
+    }
+
+    @Test
     void aDeleteThatWasCopiedWithoutAGrowthIsShownOnce() {
         topic.create(2, COMPACTED.withMinCompactionLag(Duration.ofDays(1)));
         append("t/0", "a");

@@ -8,6 +8,7 @@ import io.walnut.node.read.PageReader;
 import io.walnut.node.read.RecordScan;
 import io.walnut.node.task.Environment;
 import io.walnut.wal.logs.BatchLocation;
+import io.walnut.wal.logs.HistoryGaps;
 import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
@@ -62,8 +63,8 @@ public final class TopicTrims {
     private final Cache<Searched, Long> searched =
             CacheBuilder.newBuilder().maximumSize(MAX_REMEMBERED).build();
 
-    /** A search must be repeated if a deleted partition comes back. */
-    private record Searched(long logId, int partitions) {}
+    /** A search must be repeated if a deleted partition comes back, or if the settings for keys have changed. */
+    private record Searched(long logId, int partitions, long switchLsn) {}
 
     /** Submits a command, and blocks until it has been applied. */
     public interface Applier<E extends Exception> {
@@ -209,8 +210,7 @@ public final class TopicTrims {
             throws IOException, TimeoutException, E {
         long deadlineNanos = environment.nanoTime() + patience.toNanos();
         for (long logId : needingSearch(trims)) {
-            var progress = new Searched(
-                    logId, topicOf(logId).map(KnownTopic::partitions).orElse(0));
+            Searched progress = progressKey(logId);
             long end = Math.min(
                     trims.getOrDefault(logId, 0L),
                     pages.state().logs().describe(logId).map(LogInfo::endOffset).orElse(0L));
@@ -227,6 +227,20 @@ public final class TopicTrims {
                 }
             }
         }
+    }
+
+    /** While a switch is being applied, the key is not that of the finished switch, because the search may see the old settings. */
+    private Searched progressKey(long logId) {
+        long appliedLsn = pages.state().nextLsn() - 1;
+        return topicOf(logId)
+                .map(topic -> {
+                    HistoryGaps gaps = pages.state().keys().historyGaps(topic.id());
+                    return new Searched(
+                            logId,
+                            topic.partitions(),
+                            Math.min(appliedLsn, gaps.topic().switchLsn()));
+                })
+                .orElse(new Searched(logId, 0, 0));
     }
 
     private void requireSameGenerations(Map<Long, Long> generations, Map<Long, Long> trims) throws TimeoutException {

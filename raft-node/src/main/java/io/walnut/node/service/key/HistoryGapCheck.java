@@ -8,6 +8,7 @@ import io.walnut.wal.logs.KnownTopic;
 import io.walnut.wal.logs.LogInfo;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.command.KeyHash;
+import io.walnut.wal.logs.gaps.Compaction;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -118,16 +119,23 @@ final class HistoryGapCheck {
             List<Removals> found = new ArrayList<>();
             for (LogInfo log : logs) {
                 HistoryGaps gaps = replica.keys().historyGaps(log.id());
-                long end =
-                        Math.max(log.startOffset(), replica.compaction(log.id()).removedEnd());
                 if (gaps.ownMs() > 0 && (gaps.predatesHomes() || keys.possibleEnd(topic, log, key) > 0)) {
                     found.add(new Removals(
-                            log, gaps, replica.firstStored(log, end).orElse(null)));
+                            log,
+                            gaps,
+                            replica.firstStored(log, removedEnd(log, gaps)).orElse(null)));
                 }
             }
             removals = found;
         }
         return removals;
+    }
+
+    /** The gaps of a log that has never been compacted are those of aborted transactions. */
+    private long removedEnd(LogInfo log, HistoryGaps gaps) {
+        Compaction compaction = replica.compaction(log.id());
+        boolean wasCompacted = gaps.compactionEndLsn() > 0 || compaction.timestampMs() > 0;
+        return Math.max(log.startOffset(), wasCompacted ? compaction.removedEnd() : 0);
     }
 
     /** Returns whether a get returned this record at a time. While gets are exact, no newer record of the key can have been removed. */

@@ -62,7 +62,7 @@ final class KeyMerger {
             throws ServiceException {
         List<Runnable> borrowed = new ArrayList<>();
         try {
-            var query = new PageReader.Query(offset, offset + 1, 1, 0, test::test);
+            var query = new PageReader.Query(offset, offset + 1, 1, 0, test);
             return replica.read(log, query, borrowed::add).runs().stream().anyMatch(run -> run.baseOffset() == offset);
         } finally {
             borrowed.forEach(Runnable::run);

@@ -28,7 +28,7 @@ public record HistoryGaps(
         public static final OfTopic NONE = new OfTopic(0, 0, 0);
         public static final long SEVERAL = Long.MAX_VALUE;
 
-        /** @param id may be {@link #SEVERAL} */
+        /** Returns the part after a deletion. {@code id} may be {@link #SEVERAL}. */
         public OfTopic afterDeletion(long id, long timeMs) {
             return new OfTopic(Math.max(deletedMs, timeMs), deletedId == 0 ? id : SEVERAL, switchLsn);
         }

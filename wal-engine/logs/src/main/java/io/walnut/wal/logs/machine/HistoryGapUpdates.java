@@ -5,6 +5,7 @@ import io.walnut.wal.logs.HistoryGaps.OfTopic;
 import io.walnut.wal.logs.LogName;
 import io.walnut.wal.logs.LogPolicy;
 import io.walnut.wal.logs.StateVersion;
+import io.walnut.wal.logs.state.Deletion;
 import io.walnut.wal.logs.state.LogState;
 import java.util.HashMap;
 import java.util.List;
@@ -147,6 +148,18 @@ record HistoryGapUpdates(AppliedPosition applied, StateClock clock, Catalog cata
     /** Called when the state begins to store the gaps. */
     void switched() {
         catalog.byId.storedInOrder(0).forEachRemaining(log -> update(log, _ -> assumed(log, clock.lastTimestampMs())));
+        catalog.byId.storedInOrder(0).forEachRemaining(this::assumeDeletedPartition);
+    }
+
+    /** Only the partitions that can still be undeleted are known. */
+    private void assumeDeletedPartition(LogState log) {
+        Deletion deletion = log.deletion();
+        LogState first = deletion == null || deletion.partitions() > 0 || LogName.partitionNumber(log.name()) < 1
+                ? null
+                : topicTable.first(LogName.parent(log.name()));
+        if (first != null && log.endOffset() > 0 && !first.policy().keepsHistory()) {
+            updateTopic(first, topic -> topic.afterDeletion(log.id, log.lastTimestampMs()));
+        }
     }
 
     /**
