@@ -150,7 +150,9 @@ final class GroupChanges {
         ModelLog log = model.find(Scene.pick(random, List.copyOf(positions().keySet())))
                 .orElseThrow();
         ModelLog target = Scene.pick(random, topic.logs());
-        long offset = log.cursors.get(GROUP);
+        long cursor = log.cursors.get(GROUP);
+        // Another client may append at the end while the call waits, and its record must not be copied.
+        long offset = cursor < log.end ? cursor : cursor + 1_000_000;
         ModelRecord record = log.records.get(offset);
         if ((offset < log.end
                         && (record == null || !record.isReadableAt(model.index()) || !TopicChanges.hasWritten(record)))
